@@ -4,10 +4,11 @@ import type { HostParts } from './agent/host.ts'
 import type { LocalServices } from './agent/local/local-services.ts'
 import type { CurrentConfig } from './agent/reconfigure.ts'
 import type { RouteTable } from './api/index.ts'
-import { shareAmong } from './base/rules/namespace.ts'
 import type { Shutdown } from './base/shutdown.ts'
 import type { NamespaceRole, Role, ViewParts } from './boot-client.ts'
 import { ownLayers, type EntryPoints } from './boot-layers.ts'
+import { settingsOf } from './config/feature-settings.ts'
+import { clusterServicesSettings } from './features/cluster-services/settings.ts'
 import type { RecordIn } from './features/consumers/on-agent.ts'
 import type { AgentPorts, FeatureOnAgent } from './features/feature.ts'
 import { Existence } from './namespaces/agent/existence.ts'
@@ -88,7 +89,7 @@ export async function startNamespaces(parts: Parts, shutdown: Shutdown): Promise
     used: () => views?.contents().flatMap(({ used }) => used) ?? [],
     async serve(layersOf) {
       await formerDefault.load()
-      const cacheShare = (): number => shareAmong(views?.size ?? 1)
+      const cacheShare = (): number => views?.cacheShare() ?? 1
       const opened = new Views<ViewContent>({
         ...parts,
         memberships,
@@ -121,6 +122,8 @@ export async function startNamespaces(parts: Parts, shutdown: Shutdown): Promise
         memberships,
         existence,
         formerDefault,
+        clusterServicesIn:
+          settingsOf(config, clusterServicesSettings).networks.length > 0 ? role.registry : undefined,
         uncached: uncached.selected,
       })
       return { views, select: requests.select, uncached }

@@ -11,7 +11,7 @@ async function select(home: string, line: string, body = '', header?: string) {
   let passed: ApiRequest | undefined
   const next = async (request: ApiRequest) => ((passed = request), jsonReply(true))
   const handler = selectNamespace(
-    { home, handle: (_, request) => next(request), exists: async (name) => name === 'dev' },
+    { home, handle: (_, request) => next(request), mayExist: async (name) => name === 'dev' },
     next,
   )
   const headers = header === undefined ? {} : { 'x-consul-namespace': header }

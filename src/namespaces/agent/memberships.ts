@@ -63,7 +63,8 @@ export class Memberships {
     const root = await openLocal({ ...parts, onListedIn })
     const all: Memberships = new Memberships(parts, root)
     shutdown.push(() => all.#stopOthers())
-    for (const name of [...configuredIn(config), ...savedNamespaces(config, 'services')]) await all.join(name)
+    for (const name of [...configuredIn(config), ...savedNamespaces(config, 'services')])
+      await all.#join(name)
     // Features such as Docker correct saved registrations before the first sync, so none starts while files are read.
     all.#host = startHost(root, { ...parts, onSyncRequestIn }, shutdown)
     for (const name of all.names()) all.get(name)?.start()
@@ -116,13 +117,18 @@ export class Memberships {
   /** The name must be valid. The namespace need not exist yet. */
   async join(name: string): Promise<LocalServices> {
     if (name === defaultNamespace) return this.#root
+    if (!this.#byName.has(name) && this.#byName.size >= countMax) {
+      const reason = `this agent has services in ${this.#byName.size} namespaces; deregister those of deleted namespaces before using "${name}"`
+      throw failure('api.bad-request', { reason })
+    }
+    return this.#join(name)
+  }
+
+  /** Without the limit. If that applied to files, one more namespace in them would keep the agent from starting. */
+  async #join(name: string): Promise<LocalServices> {
     const known = this.#byName.get(name)
     if (known) return known.opened
     if (this.#isStopped) throw failure('agent.stopping')
-    if (this.#byName.size >= countMax) {
-      const reason = `this agent has services in ${countMax} namespaces; deregister those of deleted namespaces before using "${name}"`
-      throw failure('api.bad-request', { reason })
-    }
     const scope = this.#parts.openScope(name)
     const membership: Membership = { scope, opened: this.#open(scope) }
     this.#byName.set(name, membership)
@@ -149,7 +155,7 @@ export class Memberships {
   async reconfigure(config: AgentConfig): Promise<void> {
     const release = this.claim(() => true)
     try {
-      for (const name of [...this.names(), ...configuredIn(config)]) await this.join(name)
+      for (const name of [...this.names(), ...configuredIn(config)]) await this.#join(name)
     } finally {
       release()
     }
@@ -199,7 +205,7 @@ export class Memberships {
    */
   #rejoin(name: string): void {
     if (!isOtherNamespace(name) || this.#isStopped) return
-    this.join(name).catch((error: unknown) =>
+    this.#join(name).catch((error: unknown) =>
       this.#parts.tools.log.error('cannot sync this node in a namespace that lists it', {
         namespace: name,
         error,

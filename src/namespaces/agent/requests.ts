@@ -1,9 +1,11 @@
 /** Hands a request outside `default` to the view of its namespace. */
+import type { LocalServices } from '../../agent/local/local-services.ts'
 import { nameInPath } from '../../api/name-in-path.ts'
 import { elsewhere } from '../../api/remote-datacenter.ts'
 import { failure } from '../../base/failure.ts'
 import { withTimeout } from '../../base/timeout.ts'
 import type { AgentConfig } from '../../config/config.ts'
+import type { RegistryReader } from '../../ports/registry.ts'
 import { replyOf, type ApiReply } from '../../ports/request.ts'
 import type { ClassifiedHandler, ClassifiedRequest, Layer } from '../../ports/route.ts'
 import type { Tools } from '../../ports/tools.ts'
@@ -23,12 +25,14 @@ interface Content {
 interface Parts {
   readonly config: Pick<AgentConfig, 'server' | 'nodeName' | 'datacenter'>
   readonly tools: Pick<Tools, 'clock' | 'log'>
-  readonly views: Pick<Views<Content>, 'get' | 'confirm' | 'ofRegistrations'>
+  readonly views: Pick<Views<Content>, 'size' | 'get' | 'confirm' | 'ofRegistrations'>
   readonly memberships: Memberships
   readonly existence: Existence
   readonly formerDefault: FormerDefault
   /** Reaches the servers without a view. */
   readonly uncached: ClassifiedHandler
+  /** The registry of `default`, on a server whose `/v1/agent` routes include cluster services. */
+  readonly clusterServicesIn: Pick<RegistryReader, 'readBarrier' | 'isCaughtUp'> | undefined
 }
 
 /** How long a request that needs no server waits for one. */
@@ -47,13 +51,11 @@ export class NamespaceRequests {
   }
 
   readonly select: Layer = (inDefault) => {
-    const { memberships, views } = this.#parts
+    const { memberships } = this.#parts
     const selected = selectNamespace(
       {
         home: memberships.home,
-        exists: async (name) =>
-          isOtherNamespace(name) &&
-          (views.get(name) !== undefined || (await this.#probe(name))?.status === 200),
+        mayExist: (name) => this.#mayExist(name),
         handle: (name, request) =>
           this.#isForHostCheck(name, request)
             ? inDefault({ ...request, namespace: undefined })
@@ -79,6 +81,10 @@ export class NamespaceRequests {
     if (!view && isRemote()) return uncached(request)
     view ??= await views.confirm(name)
     if ('status' in view) return this.#refuse(name, request, view)
+    if (isLocal && !view.registry && this.#parts.clusterServicesIn) {
+      await this.#awaitClusterServices(name, request)
+      if (view.lifetime.cancelled) return this.#handle(name, request)
+    }
     // Without the store, a server cannot tell a cluster service from one of its own.
     if (config.server && !view.registry && isRegistration(request)) return replyOf(failure('raft.no-leader'))
     const { handler } = view.content ?? (await view.opened)
@@ -103,6 +109,31 @@ export class NamespaceRequests {
     const view = views.get(name)
     if (view && !view.registry && !local) await this.#probe(name)
     return views.get(name)
+  }
+
+  /**
+   * A replaced server starts empty. Until it has the namespace's store, it would list no cluster services, and
+   * answer their heartbeats with 404. So it waits as it does in `default`, unless its own service is meant.
+   */
+  async #awaitClusterServices(name: string, request: ClassifiedRequest): Promise<void> {
+    const { views, memberships, clusterServicesIn: root } = this.#parts
+    const isDeleted = views.get(name) === undefined
+    if (!root || isDeleted || isRegistered(memberships.get(name), nameInPath(request))) return
+    await root.readBarrier('default')
+    if (!root.isCaughtUp()) throw failure('raft.no-leader')
+  }
+
+  /**
+   * Without servers, maintenance that names beta must not drain prod. But on an agent without namespaces the name
+   * is probably a stray `CONSUL_NAMESPACE`, and must not keep an operator from draining the host in an outage.
+   */
+  async #mayExist(name: string): Promise<boolean> {
+    const { views } = this.#parts
+    if (!isOtherNamespace(name)) return false
+    if (views.get(name)) return true
+    const reply = await this.#probe(name)
+    const isUnanswered = !reply || reply.status >= 500 || reply.status === 429
+    return isUnanswered ? views.size > 0 : reply.status === 200
   }
 
   /** Such a check runs in `default`, and only a caller with the right there may change it. */
@@ -148,3 +179,6 @@ export class NamespaceRequests {
 
 const isRegistration = ({ route }: ClassifiedRequest): boolean =>
   route.answeredBy === 'this-agent' && route.namespaceIn !== undefined
+
+const isRegistered = (local: LocalServices | undefined, id: string): boolean =>
+  local !== undefined && (local.services().has(id) || local.checksForUpdate(id).length > 0)

@@ -8,6 +8,7 @@ import { Listeners } from '../../base/listeners.ts'
 import { Cancellation } from '../../base/cancellation.ts'
 import type { Condition } from '../../base/condition.ts'
 import { failure } from '../../base/failure.ts'
+import { namespacesMax, shareAmong } from '../../base/rules/namespace.ts'
 import { stopAll, type Stop } from '../../base/stop.ts'
 import type { AgentConfig } from '../../config/config.ts'
 import type { Namespaces } from '../../ports/namespaces.ts'
@@ -45,6 +46,7 @@ export interface View<Content> {
 const reviewMs = 5_000
 /** An idle view sends no request that would reveal a deletion, so every so many reviews ask about all. */
 const fullReviewEvery = 12
+const shownNamesMax = 5
 
 export class Views<Content> {
   /** Notified when a view has opened, or was discarded. */
@@ -85,6 +87,14 @@ export class Views<Content> {
     return this.#byName.size
   }
 
+  /**
+   * The fraction of the configured size that each cache may use. A pipeline that deletes a namespace after each
+   * review can leave hundreds of missing ones behind. Their caches are empty, and must not shrink that of prod.
+   */
+  cacheShare(): number {
+    return shareAmong(Math.min(namespacesMax, Math.max(1, this.#byName.size - this.#missing.size)))
+  }
+
   contents(): readonly Content[] {
     return [...this.#byName.values()].flatMap(({ content }) => (content ? [content] : []))
   }
@@ -119,7 +129,8 @@ export class Views<Content> {
   conditions(): readonly Condition[] {
     const names = [...this.#missing].filter((name) => this.#parts.memberships.isInUse(name))
     if (names.length === 0) return []
-    const message = `this agent uses namespaces that do not exist: ${names.join(', ')}; its services there are published after 'proconsul namespace create -name=${names[0]}'`
+    const more = names.length > shownNamesMax ? ` and ${names.length - shownNamesMax} more` : ''
+    const message = `this agent uses namespaces that do not exist: ${names.slice(0, shownNamesMax).join(', ')}${more}; its services there are published after 'proconsul namespace create -name=${names[0]}'; deregister those that are obsolete`
     return [{ code: 'namespace-missing', message }]
   }
 

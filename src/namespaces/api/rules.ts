@@ -19,10 +19,12 @@ export function onlyInDefault({ route }: ClassifiedRequest, name: string): Error
   return failure('namespace.unsupported', { reason })
 }
 
+const drainRemedy = ", or drain a host in one with 'proconsul maint -node=NODE -namespace=NAME'"
+
 export function affectsAll({ method, route }: ClassifiedRequest, name: string): Error {
   const remedy = route.needsAccessControl
     ? 'leave the namespace out, and grant rights in it with a namespace block in a policy'
-    : 'leave the namespace out if you mean that'
+    : `leave the namespace out if you mean that${route.answeredBy === 'this-agent' ? drainRemedy : ''}`
   const reason = `${method} ${route.pattern} affects all namespaces, not only ${JSON.stringify(name.slice(0, 80))}; ${remedy}`
   return failure('namespace.unsupported', { reason })
 }

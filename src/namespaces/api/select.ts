@@ -14,8 +14,7 @@ export interface SelectionParts {
   readonly home: string
   /** Handles a request outside `default`. */
   readonly handle: (name: string, request: ClassifiedRequest) => Promise<ApiReply>
-  /** False also if nobody can tell. */
-  readonly exists: (name: string) => Promise<boolean>
+  readonly mayExist: (name: string) => Promise<boolean>
 }
 
 export function selectNamespace(parts: SelectionParts, inDefault: ClassifiedHandler): ClassifiedHandler {
@@ -48,7 +47,7 @@ async function handleSelected(
 }
 
 async function handleShared(
-  { exists }: SelectionParts,
+  { mayExist }: SelectionParts,
   inDefault: ClassifiedHandler,
   request: ClassifiedRequest,
 ): Promise<ApiReply> {
@@ -62,7 +61,7 @@ async function handleShared(
   // The server that handles it knows best, and may be in another datacenter. An older one ignores the header.
   if (answeredBy !== 'this-agent')
     return inDefault({ ...rest, headers: { ...rest.headers, [choiceHeader]: name } })
-  return (await exists(name)) ? replyOf(affectsAll(request, name)) : inDefault(rest)
+  return (await mayExist(name)) ? replyOf(affectsAll(request, name)) : inDefault(rest)
 }
 
 /** The handler has built its redirect from a request without the choice. */

@@ -57,6 +57,12 @@ export const cores: Readonly<Record<string, Core>> = {
     sources: ['namespaces/state/*', 'namespaces/api/{choice,select,rules,json}'],
     tests: ['namespaces/*'],
   },
+  'namespace-agents': { sources: ['namespaces/agent/*'], tests: ['namespaces/agent/*'] },
+  'namespace-servers': {
+    sources: ['namespaces/server/*', 'state/catalog/agent-nodes', 'features/overrides/host-drains'],
+    tests: ['namespaces/server/*', 'namespaces/quota'],
+  },
+  'namespace-dns': { sources: ['namespaces/dns/*'], tests: ['namespaces/dns/*'] },
   lock: { sources: ['cli/lock/*'], tests: ['cli/lock', 'cli/lock/*'] },
 }
 

@@ -1,0 +1,145 @@
+/** An agent's parts for namespaces, with servers that only tell which namespaces exist. */
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { onTestFinished } from 'vitest'
+import { emptyReply, jsonReply } from '../../../src/api/replies.ts'
+import { codeOf } from '../../../src/base/error-code.ts'
+import { failure } from '../../../src/base/failure.ts'
+import { Listeners } from '../../../src/base/listeners.ts'
+import { silentLogger } from '../../../src/base/logger.ts'
+import { silentMetrics } from '../../../src/base/metrics.ts'
+import { seededRandom } from '../../../src/base/random.ts'
+import { Shutdown } from '../../../src/base/shutdown.ts'
+import { Existence } from '../../../src/namespaces/agent/existence.ts'
+import { pathIn } from '../../../src/namespaces/agent/folders.ts'
+import { FormerDefault } from '../../../src/namespaces/agent/former-default.ts'
+import { localAgentIn } from '../../../src/namespaces/agent/joining.ts'
+import { Memberships } from '../../../src/namespaces/agent/memberships.ts'
+import { NamespaceRequests } from '../../../src/namespaces/agent/requests.ts'
+import { Views } from '../../../src/namespaces/agent/views.ts'
+import { fromNamespace } from '../../../src/namespaces/api/rules.ts'
+import { replyOf } from '../../../src/ports/request.ts'
+import { configOf } from '../../features/docker/world.ts'
+import { aService } from '../../state/builders.ts'
+import { ManualClock } from '../../support/manual-clock.ts'
+import { settle } from '../../support/settle.ts'
+import { requestOf } from '../request.ts'
+
+const noLeader = async () => replyOf(failure('raft.no-leader'))
+const ignore = () => () => {}
+
+export function newDataDir() {
+  const dataDir = mkdtempSync(join(tmpdir(), 'namespaces-'))
+  onTestFinished(() => rmSync(dataDir, { recursive: true }))
+  return dataDir
+}
+
+/** A server that has not received the state yet. */
+export class EmptyServer {
+  readonly #stores = new Map<string, object>()
+  readonly #changes = new Listeners()
+  hasClusterServices = true
+  readBarrier = (): Promise<void> => Promise.reject(failure('raft.no-leader'))
+  isCaughtUp = () => this.#stores.size > 0
+  others = () => this.#stores
+  onChange = (run: () => void) => this.#changes.add(run)
+
+  receive(name: string) {
+    this.#stores.set(name, {})
+    this.#changes.notify()
+  }
+}
+
+export async function agentWorld(
+  hcl = '',
+  { dataDir, server }: { dataDir?: string; server?: EmptyServer } = {},
+) {
+  const config = { ...configOf(hcl), dataDir, server: server !== undefined, coordinates: false }
+  const [clock, shutdown, warnings] = [new ManualClock(), new Shutdown(), [] as unknown[]]
+  const log = { ...silentLogger, warn: (_: string, fields?: object) => void warnings.push(fields) }
+  const tools = { clock, log, metrics: silentMetrics, random: seededRandom(1) }
+  const servers = { areUp: true, names: new Set(['dev', 'beta', 'prod']) }
+  const existence = new Existence(async ({ namespace: name = '' }) => {
+    if (!servers.areUp) return noLeader()
+    return servers.names.has(name)
+      ? fromNamespace(name, emptyReply)
+      : replyOf(failure('namespace.unknown', { name }))
+  })
+  const queries = new Listeners<[{ payload: Buffer }]>()
+  const openScope = (namespace: string) => ({
+    namespace,
+    tools,
+    conditions: { add() {} },
+    shutdown: new Shutdown(),
+  })
+  onTestFinished(() => shutdown.run())
+  const memberships = await Memberships.start(
+    {
+      config,
+      tools,
+      openScope,
+      nodeId: 'id',
+      processSecret: 'secret',
+      certificates: {} as never,
+      pool: {
+        members: () => [],
+        onEvent: ignore,
+        onUserEvent: ignore,
+        onQuery: (_: string, run: () => void) => queries.add(run),
+      } as never,
+      catalog: noLeader,
+      catalogIn: () => noLeader,
+      tokens: undefined,
+      server: undefined,
+    },
+    shutdown,
+  )
+  const formerDefault = new FormerDefault({ memberships, file: pathIn(config, 'default.json'), log })
+  await formerDefault.load()
+  const open = async ({ namespace }: { namespace: string }) => {
+    const answer = server?.others().has(namespace) === false ? `${namespace} without its store` : namespace
+    return { handler: async () => jsonReply(answer) }
+  }
+  const views = new Views({ config, tools, memberships, existence, served: server as never, openScope, open })
+  shutdown.push(() => views.stop())
+  await views.start()
+  const handle = new NamespaceRequests({
+    config,
+    tools,
+    views,
+    memberships,
+    existence,
+    formerDefault,
+    uncached: async () => jsonReply('uncached'),
+    clusterServicesIn: server?.hasClusterServices ? server : undefined,
+  }).select(async () => jsonReply('default'))
+  /** A change waits a while for the catalog, which never accepts it here. */
+  async function pastTheSync(change: Promise<void>) {
+    while (await Promise.race([change, settle().then(() => true)])) clock.advance(100)
+  }
+  return {
+    clock,
+    servers,
+    warnings,
+    memberships,
+    views,
+    formerDefault,
+    stop: () => shutdown.run(),
+    requestSync: (name: string) => queries.notify({ payload: Buffer.from(name) }),
+    register: (name: string) =>
+      pastTheSync(
+        localAgentIn(memberships, name).registerService(aService({ id: 'web', name: 'web' }), [], false, ''),
+      ),
+    reload: (next: string) => pastTheSync(memberships.reconfigure({ ...configOf(next), dataDir })),
+    async delete(name: string) {
+      servers.names.delete(name)
+      await existence.probe(name)
+    },
+    /** Who answers the request, or the code of its error. */
+    async outcome(line: string) {
+      const reply = await handle(requestOf(line))
+      return codeOf(reply) ?? JSON.parse(reply.body.toString())
+    },
+  }
+}
