@@ -91,6 +91,12 @@ describe('namespaces do not interact', () => {
     )
   })
 
+  test('the seed of CI has an external node with the name of the host that it wipes later', () => {
+    const { steps } = namespaces.planOf(seedOfCi, true)
+    const wipe = steps.findLastIndex(({ operation }) => operation.type === 'wipe-client')
+    expect(steps.slice(0, wipe).map(({ namesake }) => namesake?.node)).toContain('a')
+  })
+
   test.each([[seedOfCi, true], ...ifFull([1, false], [2, false], [3, true], [4, true])] as const)(
     'each agrees with its own model with seed %i, ACLs: %s',
     (seed, hasAccessControl) => expectAgreement(namespaces, namespaces.planOf(seed, hasAccessControl)),

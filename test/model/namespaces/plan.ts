@@ -9,7 +9,7 @@ import { isPossible } from '../registry/possible.ts'
 import { isFault } from '../registry/user.ts'
 import { Dice } from '../run/dice.ts'
 import { apply, type Operation as RegistryOperation } from '../spec/operations.ts'
-import { emptyWorld } from '../spec/world.ts'
+import { emptyWorld, type AgentName } from '../spec/world.ts'
 
 /** One name begins with the other, as a careless comparison would need. */
 export const pair = ['dev', 'dev2'] as const
@@ -22,8 +22,17 @@ export type Operation = RegistryOperation & {
   readonly revives?: Namespace
 }
 
+/** An external node with the name of an agent. */
+export interface Namesake {
+  readonly node: AgentName
+  readonly hasCheck: boolean
+  readonly hasAgentAddress: boolean
+}
+
 export interface Step extends RegistryStep {
   readonly operation: Operation
+  /** Registered after the operation, unless it exists or the servers are away. */
+  readonly namesake?: Namesake
 }
 
 export interface Plan extends RegistryPlan {
@@ -52,7 +61,13 @@ export function planOf(seed: number, hasAccessControl: boolean): Plan {
     }
     if (steps.length > 10 && dice.chance(0.08)) add({ operation: drawLoss(dice, steps) })
   }
-  return { seed, hasAccessControl, window, steps }
+  return { seed, hasAccessControl, window, steps: steps.map((step) => withNamesake(dice, step)) }
+}
+
+function withNamesake(dice: Dice, step: Step): Step {
+  if (!dice.chance(0.15)) return step
+  const node = dice.pick<AgentName>(['a', 'a', 'a', 'b', 'b', 's1', 's2', 's3'])
+  return { ...step, namesake: { node, hasCheck: dice.chance(0.5), hasAgentAddress: dice.chance(0.25) } }
 }
 
 function drawLoss(dice: Dice, steps: readonly Step[]): Operation {

@@ -11,6 +11,7 @@ import type { Difference, Outcome } from '../run/topic.ts'
 import { emptyWorld, type World } from '../spec/world.ts'
 import { Decoys } from './decoys.ts'
 import { deleteNamespace, downgradeAndReturn, wipe } from './losses.ts'
+import { Namesakes } from './namesakes.ts'
 import { affectedBy, pair, type Namespace, type Operation, type Plan, type Step } from './plan.ts'
 
 interface Tenant {
@@ -23,10 +24,13 @@ interface Tenant {
 
 /** Nothing needs to be stopped, because the simulation ends with the run. */
 export async function run(site: Site, plan: Plan, prefix: string, timeoutMs: number): Promise<Outcome> {
+  const namesakes = new Namesakes(new Names(site, prefix))
+  await namesakes.start()
   const decoys = new Decoys(new Names(site, prefix))
   await decoys.plant()
   const tenants: Tenant[] = []
-  const { signal } = new AbortController()
+  const readers = new AbortController()
+  const { signal } = readers
   setMaxListeners(0, signal)
   for (const [at, name] of pair.entries()) {
     await createNamespace(site.address('s1'), name)
@@ -42,19 +46,24 @@ export async function run(site: Site, plan: Plan, prefix: string, timeoutMs: num
 
   let [steps, hasServers] = [0, true]
   let differences: Difference[] = []
+  const found = (subject: string, text: string | false | undefined): Difference[] =>
+    text ? [{ step: steps, subject, text }] : []
   for (const step of plan.steps) {
     const { type, in: namespace } = step.operation
     if (type === 'stop-servers' || type === 'start-servers') hasServers = type === 'start-servers'
     if (!namespace) decoys.pause()
     const agrees = await take(tenants, step)
     if (++steps === plan.steps.length && agrees) for (const { model } of tenants) await model.quiet()
-    const text = hasServers && (await decoys.fault())
     differences = [
       ...tenants.flatMap(differencesOf),
-      ...(text ? [{ step: steps, subject: 'decoys', text }] : []),
+      ...found('decoys', hasServers && (await decoys.fault())),
+      ...found('namesakes', hasServers && agrees && (await namesakes.follow(step))),
     ]
     if (differences.length > 0) break
   }
+  readers.abort()
+  decoys.pause()
+  if (hasServers && differences.length === 0) differences = found('namesakes', await namesakes.retireHosts())
   const answers = tenants.reduce((sum, { model }) => sum + model.outcome.answers, 0)
   return { steps, answers, differences, isComplete: differences.length === 0 }
 }

@@ -10,7 +10,7 @@ export interface Agent {
   /** Resolves when its HTTP API answers. */
   start(): Promise<void>
   /** Resolves when the process is gone. The default is SIGKILL. */
-  kill(signal?: 'SIGKILL' | 'SIGUSR2'): Promise<unknown>
+  kill(signal?: 'SIGKILL' | 'SIGUSR2' | 'SIGTERM'): Promise<unknown>
 }
 
 export interface Machines {
