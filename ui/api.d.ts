@@ -6599,6 +6599,8 @@ export interface Namespace {
   }
   /** The limit of its size: at least 1 MiB, or 0 for a quarter of the quota. `default` has none. */
   MaxBytes: number
+  /** It cannot be deleted, and the web UI marks it. Needs format level 9. Responses omit `false`. */
+  Production?: boolean
   /** Only in reads with `operator:read`. */
   Usage?: NamespaceUsage
   /** The index of the write that created it. */
@@ -6607,7 +6609,7 @@ export interface Namespace {
   ModifyIndex: number
 }
 
-/** The definition of a namespace. Fields that are left out are cleared, except `MaxBytes`. */
+/** The definition of a namespace. Fields that are left out are cleared, except `MaxBytes` and `Production`. */
 export interface NamespaceInput {
   /** Up to 63 lower-case letters, digits and inner dashes. */
   Name: string
@@ -6624,6 +6626,8 @@ export interface NamespaceInput {
   }
   /** The limit of its size: at least 1 MiB, or 0 for a quarter of the quota. `default` has none. */
   MaxBytes?: number
+  /** It cannot be deleted, and the web UI marks it. Needs format level 9. Responses omit `false`. */
+  Production?: boolean
 }
 
 /** How the leader manages the servers. */
@@ -7364,6 +7368,10 @@ export interface Election {
 export interface NamespaceSummary {
   /** Its name. */
   Name: string
+  /** It is marked as production. */
+  Production?: boolean
+  /** The token sees no service there, and lacks the rights to tell that there is none. */
+  ServicesHidden?: boolean
   /** Its services, including those that are gone. */
   Services: number
   /** Those that are gone, down, flapping or degraded. */

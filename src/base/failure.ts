@@ -183,6 +183,7 @@ export const failures = {
   'namespace.conflict': { status: 400, say: (d: { reason: string }) => d.reason },
   'namespace.unsupported': { status: 400, say: (d: { reason: string }) => d.reason },
   'namespace.not-empty': { status: 409, say: (d: { reason: string }) => d.reason },
+  'namespace.production': { status: 409, say: (d: { reason: string }) => d.reason },
   'limits.state-quota': { status: 507, say: (d: { reason: string }) => `state quota exceeded: ${d.reason}` },
   'limits.too-costly': { status: 400, say: (d: { reason: string }) => d.reason },
   'limits.rpc-rate': {

@@ -109,4 +109,6 @@ export const gates = {
   agentNodes: 9,
   /** A namespace with `MaxBytes` keeps key versions only up to half of it. */
   namespaceVersionBytes: 9,
+  /** A namespace can be marked as production, and then cannot be deleted. */
+  productionMark: 9,
 } as const

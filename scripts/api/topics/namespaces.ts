@@ -25,13 +25,16 @@ const namespace = model('Namespace', 'A separate registry in the cluster.', {
   MaxBytes: integer(
     'The limit of its size: at least 1 MiB, or 0 for a quarter of the quota. `default` has none.',
   ),
+  'Production?': flag(
+    'It cannot be deleted, and the web UI marks it. Needs format level 9. Responses omit `false`.',
+  ),
   'Usage?': about(usage, 'Only in reads with `operator:read`.'),
   ...indexes,
 })
 
 const body = model(
   'NamespaceInput',
-  'The definition of a namespace. Fields that are left out are cleared, except `MaxBytes`.',
+  'The definition of a namespace. Fields that are left out are cleared, except `MaxBytes` and `Production`.',
   optional(writable(namespace, 'Usage'), 'Name'),
 )
 const writing = { body, returns: namespace, headers: warnings }
@@ -70,7 +73,7 @@ export const namespaces: Topic = {
     operation('deleteNamespace', 'DELETE /v1/namespace/{name}', 'Delete a namespace', {
       details: 'It succeeds if there is none. `default` cannot be deleted.',
       parameters: { ...parameters, 'force?': flag('Also deletes its instances, keys and sessions.') },
-      replies: { 409: 'It is not empty, and `force` is not set.' },
+      replies: { 409: 'It is marked as production, or it is not empty and `force` is not set.' },
       examples: [{ target: '/v1/namespace/dev' }],
     }),
   ],

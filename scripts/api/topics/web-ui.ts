@@ -248,6 +248,10 @@ export const webUi: Topic = {
         returns: list(
           model('NamespaceSummary', 'What fails in a namespace, as far as the token may read it there.', {
             Name: 'Its name.',
+            'Production?': flag('It is marked as production.'),
+            'ServicesHidden?': flag(
+              'The token sees no service there, and lacks the rights to tell that there is none.',
+            ),
             Services: integer('Its services, including those that are gone.'),
             FailingServices: integer('Those that are gone, down, flapping or degraded.'),
             DownServices: integer('Those of them without a healthy instance.'),

@@ -22,12 +22,12 @@ export class Namespaces extends Endpoints {
     return this.write('PUT', path`/v1/namespace`, { options, body: definition })
   }
 
-  /** Clears the fields that are left out, except `MaxBytes`. */
+  /** Clears the fields that are left out, except `MaxBytes` and `Production`. */
   update(definition: NamespaceDefinition, options?: RequestOptions): Promise<Namespace> {
     return this.write('PUT', path`/v1/namespace/${definition.Name}`, { options, body: definition })
   }
 
-  /** Needs `force` while it has instances, keys or sessions, which are then lost. */
+  /** Needs `force` while it has instances, keys or sessions, which are then lost. Fails while it has `Production`. */
   delete(
     name: string,
     { force, ...options }: RequestOptions & { readonly force?: boolean } = {},

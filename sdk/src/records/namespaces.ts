@@ -7,6 +7,8 @@ export interface NamespaceDefinition {
   readonly Meta?: Metadata
   /** The limit of its size; 0 is a quarter of the cluster's quota. An update without it keeps it. */
   readonly MaxBytes?: number
+  /** It cannot be deleted, and the web UI marks it. An update without it keeps it. */
+  readonly Production?: boolean
   /** Proconsul accepts only empty lists. */
   readonly ACLs?: {
     readonly PolicyDefaults?: readonly { readonly ID?: string; readonly Name?: string }[]

@@ -51,7 +51,7 @@ export const seesNodes = (authorizer: Authorizer): boolean => authorizer.allowsA
 /** For data that sums up all nodes, and so cannot be checked node by node, which trial mode otherwise relies on. */
 export const seesNodeTotals = (authorizer: Authorizer): boolean => authorizer.isTrial ?? seesNodes(authorizer)
 /** Whether the caller may see the whole catalog, as every service identity may. */
-const seesCatalog = (authorizer: Authorizer): boolean =>
+export const seesCatalog = (authorizer: Authorizer): boolean =>
   seesNodes(authorizer) && authorizer.allowsAllBelow('service', 'read', '')
 
 export const visibleNodes = rows<NodeRecord>(seesNodes, ({ name }, authorizer) => seesNode(authorizer, name))

@@ -5,6 +5,7 @@ import { freshness, type RegistryContext } from '../../api/reading/registry-cont
 import { jsonReply } from '../../api/replies.ts'
 import { allRights } from '../../api/rights.ts'
 import { fairSemaphore, runSteps, type Steps } from '../../base/steps.ts'
+import { isProductionIn } from '../../namespaces/state/table.ts'
 import { statesOf } from '../../ports/namespaces.ts'
 import type { ApiReply } from '../../ports/request.ts'
 import { countAlerts } from '../notifications/list-alerts.ts'
@@ -12,6 +13,7 @@ import { healthOf, type NamespaceHealth } from './namespace-health.ts'
 
 export interface NamespaceSummary extends NamespaceHealth {
   readonly Name: string
+  readonly Production?: boolean
   /** Needs `operator:read`, like the list of alerts. */
   readonly OpenAlerts?: number
 }
@@ -36,7 +38,12 @@ export async function listNamespaces(context: RegistryContext, call: Call): Prom
     for (const [name, state] of all) {
       if (!reader.hasRightIn(name)) continue
       const health = yield* healthOf(state, reader.authorizerIn(name))
-      found.push({ Name: name, ...health, ...(alerts && { OpenAlerts: alerts.get(name) ?? 0 }) })
+      found.push({
+        Name: name,
+        ...(isProductionIn(registry.state, name) && { Production: true }),
+        ...health,
+        ...(alerts && { OpenAlerts: alerts.get(name) ?? 0 }),
+      })
     }
     return found
   }

@@ -1,5 +1,11 @@
 /** What fails in one namespace, as far as a token may see it. Pure. */
-import { seesNode, seesNodeTotals, seesService, visibleInstances } from '../../api/reading/visibility.ts'
+import {
+  seesCatalog,
+  seesNode,
+  seesNodeTotals,
+  seesService,
+  visibleInstances,
+} from '../../api/reading/visibility.ts'
 import { compareText } from '../../base/order.ts'
 import { maintenanceCheckId } from '../../base/rules/check-ids.ts'
 import type { Steps } from '../../base/steps.ts'
@@ -10,6 +16,8 @@ import type { ServiceState } from '../history/states.ts'
 import { historyTimelines } from '../history/tables.ts'
 
 export interface NamespaceHealth {
+  /** The counts of 0 say nothing about its health. Set by the rights, whether or not any service exists. */
+  readonly ServicesHidden?: boolean
   readonly Services: number
   readonly FailingServices: number
   readonly DownServices: number
@@ -42,7 +50,9 @@ export function* healthOf(state: StateReader, viewer: Authorizer | undefined): S
   const failing = services
     .filter((each) => failures.has(each.state))
     .sort((a, b) => urgency(a) - urgency(b) || compareText(a.name, b.name))
+  const mayMissServices = viewer !== undefined && !viewer.isTrial && !seesCatalog(viewer)
   return {
+    ...(services.length === 0 && mayMissServices && { ServicesHidden: true }),
     Services: services.length,
     FailingServices: failing.length,
     DownServices: failing.filter(({ isDown }) => isDown).length,

@@ -13,7 +13,7 @@ import type { Namespaces } from '../../ports/namespaces.ts'
 import type { ApiReply } from '../../ports/request.ts'
 import type { Receipt } from '../../ports/stamp.ts'
 import type { Query } from '../../state/index.ts'
-import { hasOwnStore, namespaceTable, type NamespaceRecord } from '../state/table.ts'
+import { hasOwnStore, namespaceTable, productionRefusal, type NamespaceRecord } from '../state/table.ts'
 import { namespaceJson, putCommandOf, type NamespaceJson } from './json.ts'
 import { requireValidName } from './rules.ts'
 import { warningsFor } from './warnings.ts'
@@ -92,7 +92,7 @@ function notFound(name: string, headers: ApiReply['headers'] = {}): ApiReply {
 }
 
 export async function putNamespace(context: NamespaceContext, call: Call): Promise<ApiReply> {
-  const command = putCommandOf(call.request.body, call.rest)
+  const command = putCommandOf(call.request.body, call.rest, context.registry.state.formatLevel)
   const recordId = command.data.name
   const { index, result } = await context.registry.write(command, undefined, {
     guard: call.request.guard,
@@ -125,11 +125,13 @@ export async function deleteNamespace(context: NamespaceContext, call: Call): Pr
 
 export function replayDeletion(
   _context: unknown,
-  _call: Call,
+  { rest: name }: Call,
   { position, result }: Omit<Receipt, 'recordId'>,
 ): ApiReply {
-  if ('refused' in result) throw failure('namespace.not-empty', { reason: result.refused })
-  return { ...emptyReply, appliedIndex: position }
+  if (!('refused' in result)) return { ...emptyReply, appliedIndex: position }
+  // A retry may arrive after the mark has changed, so only the result tells why the entry was refused.
+  const code = result.refused === productionRefusal(name) ? 'namespace.production' : 'namespace.not-empty'
+  throw failure(code, { reason: result.refused })
 }
 
 export const confirmExistence = (): ApiReply => emptyReply

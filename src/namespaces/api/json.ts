@@ -1,5 +1,6 @@
 /** Namespaces as callers send and receive them. */
 import { badRequest, failure } from '../../base/failure.ts'
+import { gates } from '../../base/format-level.ts'
 import { metadataFault, metadataPairsMax } from '../../base/rules/metadata.ts'
 import { defaultNamespace } from '../../base/rules/namespace.ts'
 import { MiB } from '../../base/syntax/bytes.ts'
@@ -14,6 +15,8 @@ export interface NamespaceJson {
   readonly ACLs: Readonly<Record<'PolicyDefaults' | 'RoleDefaults', readonly never[]>> | undefined
   readonly Meta: Readonly<Record<string, string>> | undefined
   readonly MaxBytes: number
+  /** Omitted unless it is set, because a server of 0.9.0 refuses a definition that has it. */
+  readonly Production: boolean | undefined
   readonly Usage: UsageJson | undefined
   readonly CreateIndex: number
   readonly ModifyIndex: number
@@ -30,6 +33,7 @@ export function namespaceJson(record: NamespaceRecord, usage?: NamespaceUsage): 
     ACLs: record.echoesAcls ? { PolicyDefaults: [], RoleDefaults: [] } : undefined,
     Meta: record.meta,
     MaxBytes: record.maxBytes,
+    Production: record.isProduction,
     Usage: usage && usageJson(usage, record.name),
     CreateIndex: record.createIndex,
     ModifyIndex: record.modifyIndex,
@@ -56,6 +60,7 @@ const readBody = decode.object({
   Description: decode.text,
   Meta: decode.dictionary(decode.text),
   MaxBytes: decode.optional(decode.count),
+  Production: decode.optional(decode.flag),
   ACLs: decode.optional(
     decode.object(
       decode.each(
@@ -72,12 +77,13 @@ const readBody = decode.object({
 })
 
 /** `nameInPath` is empty for a creation. */
-export function putCommandOf(body: Buffer, nameInPath: string): PutNamespaceCommand {
+export function putCommandOf(body: Buffer, nameInPath: string, formatLevel: number): PutNamespaceCommand {
   const {
     Name,
     Description: description,
     Meta: meta,
     MaxBytes: maxBytes,
+    Production: isProduction,
     ACLs,
   } = decode.decodeBody(body, readBody)
   const name = nameInPath || Name
@@ -95,7 +101,10 @@ export function putCommandOf(body: Buffer, nameInPath: string): PutNamespaceComm
   checkMeta(Object.entries(meta ?? {}))
   if (maxBytes) checkLimit(name, maxBytes)
   const data = { name, description, meta, echoesAcls: ACLs !== undefined }
-  return { type: 'put-namespace', data, maxBytes, mustExist: nameInPath !== '' }
+  const command = { type: 'put-namespace', data, maxBytes, mustExist: nameInPath !== '' } as const
+  // Below the mark's level, no namespace has one, so a file with `production = false` need not be refused.
+  const hasNothingToRemove = isProduction === false && formatLevel < gates.productionMark
+  return isProduction === undefined || hasNothingToRemove ? command : { ...command, isProduction }
 }
 
 function checkMeta(pairs: readonly (readonly [string, string])[]): void {

@@ -3,6 +3,7 @@ import { failure } from '../../base/failure.ts'
 import type { Adoption, AdoptionOptions } from '../../state/snapshot/snapshot-adoption.ts'
 import { sectionFrame, SectionReader, type ChunkReader } from './sections.ts'
 import type { Stores } from './stores.ts'
+import { isProductionIn } from './table.ts'
 
 interface Options extends AdoptionOptions {
   readonly force?: boolean | undefined
@@ -47,7 +48,10 @@ export function adoptionOfAll(
       refusePartialRestore(named.find((name) => saved.has(name)))
       const lost = force ? [] : [...stores.others.keys()].filter((name) => !saved.has(name))
       if (lost.length === 0) return
-      const reason = `A restore replaces all namespaces, and this snapshot lacks ${lost.join(', ')}; to delete them with their content, restore it with ?force or -force`
+      const names = lost.map((name) =>
+        isProductionIn(stores.root, name) ? `${name} (marked as production)` : name,
+      )
+      const reason = `A restore replaces all namespaces, and this snapshot lacks ${names.join(', ')}; to delete them with their content, restore it with ?force or -force`
       throw failure('namespace.not-empty', { reason })
     },
     recordBytes: () => adoptions.reduce((sum, each) => sum + each.recordBytes(), 0),

@@ -20,7 +20,13 @@ import type { StagedRestore } from '../../state/store.ts'
 import { nameOnEnvelope } from './envelope.ts'
 import { NamespaceStore } from './namespace-store.ts'
 import { sectionFrame, SectionReader } from './sections.ts'
-import { hasOwnStore, namespaceTable, type DeleteNamespaceCommand } from './table.ts'
+import {
+  hasOwnStore,
+  isProductionIn,
+  namespaceTable,
+  productionRefusal,
+  type DeleteNamespaceCommand,
+} from './table.ts'
 
 /** The result of an entry whose namespace was deleted before it. */
 export const namespaceGone: CommandResult = { refused: 'the namespace has been deleted' }
@@ -179,6 +185,7 @@ export class Stores {
   }
 
   #whyKept({ name, force }: DeleteNamespaceCommand): string | undefined {
+    if (isProductionIn(this.root, name)) return productionRefusal(name)
     const store = force ? undefined : this.#others.get(name)
     if (!store) return undefined
     const { instances, keys } = store.sizes()

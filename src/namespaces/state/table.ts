@@ -1,8 +1,9 @@
 /** The list of namespaces, which the store of `default` holds. Pure. */
 import { gates } from '../../base/format-level.ts'
 import { defaultNamespace, namespacesMax } from '../../base/rules/namespace.ts'
-import { field, internal, record, stamps } from '../../records/record.ts'
+import { field, internal, optional, record, stamps } from '../../records/record.ts'
 import { count, flag, labels, text, type TypeOf } from '../../records/types.ts'
+import type { StateReader } from '../../state/index.ts'
 import { table, type CommandDeclaration, type Table, type Unstamped } from '../../state/schema/table.ts'
 
 export const namespaceRecord = record({
@@ -13,6 +14,7 @@ export const namespaceRecord = record({
   maxBytes: field('MaxBytes', count),
   /** Terraform crashes unless its empty `ACLs` come back, and the Go client expects none unless it sent them. */
   echoesAcls: internal(flag),
+  isProduction: optional(field('Production', flag)),
   ...stamps,
 })
 
@@ -20,9 +22,11 @@ export type NamespaceRecord = TypeOf<typeof namespaceRecord>
 
 export interface PutNamespaceCommand {
   readonly type: 'put-namespace'
-  readonly data: Omit<Unstamped<NamespaceRecord>, 'maxBytes'>
+  readonly data: Omit<Unstamped<NamespaceRecord>, 'maxBytes' | 'isProduction'>
   /** Undefined keeps the limit, because Consul's clients do not know it. */
   readonly maxBytes: number | undefined
+  /** Without it, the mark stays as it is. Entries below format level 9 never have this key. */
+  readonly isProduction?: boolean
   /** If the namespace is missing, the result is `done: false`. */
   readonly mustExist: boolean
 }
@@ -40,12 +44,17 @@ declare module '../../state/commands/command.ts' {
   }
 }
 
+/** A server of 0.9.0 would ignore the mark, and then delete a namespace that the other servers keep. */
+const levelOf = ({ isProduction }: { readonly isProduction?: boolean }): number =>
+  isProduction === undefined ? gates.namespaces : gates.productionMark
+
 const putNamespace: CommandDeclaration<PutNamespaceCommand> = {
   type: 'put-namespace',
   number: 195,
   level: gates.namespaces,
+  levelFor: levelOf,
   growth: ({ data }, state) => state.rows(namespaceTable).growth([{ ...data, maxBytes: 0 }], []),
-  apply({ data, maxBytes, mustExist }, state, index) {
+  apply({ data, maxBytes, isProduction, mustExist }, state, index) {
     const rows = state.rows(namespaceTable)
     const old = rows.get(data.name)
     const isNew = !old && data.name !== defaultNamespace
@@ -54,7 +63,9 @@ const putNamespace: CommandDeclaration<PutNamespaceCommand> = {
       const limit = `a datacenter has at most ${namespacesMax} namespaces besides default`
       return { refused: `Cannot create namespace "${data.name}": ${limit}; delete one first` }
     }
-    rows.put({ ...data, maxBytes: maxBytes ?? old?.maxBytes ?? 0 }, index)
+    // The state hash covers every key, so an unmarked record must lack this one, as it does in 0.9.0.
+    const mark = (isProduction ?? old?.isProduction) ? { isProduction: true } : {}
+    rows.put({ ...data, maxBytes: maxBytes ?? old?.maxBytes ?? 0, ...mark }, index)
     return { done: true }
   },
 }
@@ -81,8 +92,15 @@ export const namespaceTable: Table<NamespaceRecord, never, never> = table<Namesp
   command: [putNamespace, deleteNamespace],
   snapshotKind: 195,
   level: gates.namespaces,
+  levelOf,
   consul: 'none',
   decodedAs: 'Namespace',
 })
+
+export const isProductionIn = (root: StateReader, name: string): boolean =>
+  root.table(namespaceTable).rows().get(name)?.isProduction ?? false
+
+export const productionRefusal = (name: string): string =>
+  `Namespace "${name}" is marked as production, and cannot be deleted; first remove the mark with 'proconsul namespace update -name=${name} -production=false'`
 
 export const tables: readonly Table[] = [namespaceTable]

@@ -87,7 +87,8 @@ export class Schema {
   /** Like `levelOf`, for a command whose content may need a higher level than its type. */
   levelFor(command: Command): number {
     if (command.type === 'register' && command.byAgent) return gates.ownership
-    return hasLevel4Service(command) ? gates.serviceFields : this.levelOf(command.type)
+    if (hasLevel4Service(command)) return gates.serviceFields
+    return this.#byType.get(command.type)?.levelFor?.(command as TableCommand) ?? this.levelOf(command.type)
   }
 }
 

@@ -76,6 +76,8 @@ export interface CommandDeclaration<Own extends TableCommand = TableCommand> {
   readonly number: number
   /** The format level that introduced the command. */
   readonly level: number
+  /** The level that a command needs if it has a field of a later level. */
+  levelFor?(command: Own): number
   /** Measures how long the write took. */
   readonly meter?: MeterName | undefined
   /** Pure. A rejection is a result, and changes nothing. */

@@ -28,6 +28,7 @@ export const update = agentCommand({
   usage: '-name=NAME [flags]',
   examples: [
     ['Raise its limit', '-name=dev -max-bytes=128MiB'],
+    ['Mark it as production', '-name=prod -production'],
     ['Add metadata', '-name=dev -merge-meta -meta=team=shop'],
   ],
   flags: { ...definitionFlags, ...mergeFlags, ...outputFlags, datacenter },
@@ -52,7 +53,7 @@ export const write = agentCommand({
 })
 
 export const remove = agentCommand({
-  purpose: 'Deletes a namespace in this datacenter.',
+  purpose: 'Deletes a namespace in this datacenter, unless it is marked as production.',
   usage: '[flags] NAME',
   examples: [
     ['Delete an empty one', 'dev'],

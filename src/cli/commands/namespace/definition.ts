@@ -17,6 +17,10 @@ export const definitionFlags = {
     value: 'SIZE',
     help: "Limit of its data, in bytes or such as 64MiB; 0 is a quarter of the cluster's quota",
   },
+  production: {
+    kind: 'boolean',
+    help: 'Mark it as production, which prevents its deletion; =false removes the mark',
+  },
   'default-policy-id': { kind: 'list', value: 'ID', help: refused },
   'default-policy-name': { kind: 'list', value: 'NAME', help: refused },
   'default-role-id': { kind: 'list', value: 'ID', help: refused },
@@ -43,6 +47,7 @@ export function definitionOf(flags: Flags, present?: NamespaceDefinition): objec
     Description: flags.description ?? present?.Description,
     Meta: flags['merge-meta'] ? { ...present?.Meta, ...meta } : (meta ?? present?.Meta),
     MaxBytes: flags['max-bytes'] === undefined ? undefined : bytesOf(flags['max-bytes']),
+    Production: flags.production,
     ACLs: aclsOf(flags, present?.ACLs),
   }
 }
@@ -83,14 +88,25 @@ function bytesOf(size: string): number {
 /** Also takes what `namespace read -format=json` printed. */
 export function definitionIn(bytes: Buffer, source: string): object {
   try {
-    const names = ['Name', 'Description', 'Meta', 'MaxBytes', 'ACLs', 'Usage', 'CreateIndex', 'ModifyIndex']
-    const { Name, Description, Meta, MaxBytes, ACLs } = fieldsOf(parseDocument(bytes), names)
+    const names = [
+      'Name',
+      'Description',
+      'Meta',
+      'MaxBytes',
+      'Production',
+      'ACLs',
+      'Usage',
+      'CreateIndex',
+      'ModifyIndex',
+    ]
+    const { Name, Description, Meta, MaxBytes, Production, ACLs } = fieldsOf(parseDocument(bytes), names)
     if (typeof Name !== 'string') throw new Error('it needs a name, such as name = "dev"')
     return {
       Name,
       Description,
       Meta: blockOf(Meta),
       MaxBytes: typeof MaxBytes === 'string' ? bytesOf(MaxBytes) : MaxBytes,
+      Production,
       ACLs: ACLs && fieldsOf(blockOf(ACLs), ['PolicyDefaults', 'RoleDefaults']),
     }
   } catch (error) {

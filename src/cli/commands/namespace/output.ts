@@ -33,9 +33,10 @@ export function formatterOf({
 }
 
 function textOf(namespace: Namespace, showsIndexes: boolean): string {
-  const { Name, Description, Meta, MaxBytes, Usage, CreateIndex, ModifyIndex } = namespace
+  const { Name, Description, Meta, MaxBytes, Production, Usage, CreateIndex, ModifyIndex } = namespace
   const lines = [
     `Name: ${Name}`,
+    ...(Production ? ['Production: true'] : []),
     ...section('Description', Description ? [Description] : []),
     ...section(
       'Meta',
