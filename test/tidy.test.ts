@@ -34,7 +34,7 @@ const map: Readonly<Record<string, readonly string[]>> = {
   'src/follow/': ['src/ports/', 'src/state/topics.ts'],
   'src/consul-json/': ['src/ports/', 'src/state/'],
   'src/access/': ['src/ports/', 'src/state/access.ts'],
-  'src/archive/': [...cores, 'src/namespaces/state/'],
+  'src/archive/': cores,
   'src/rpc/': ['src/ports/tls.ts'],
   'src/consul-rpc/': ['src/follow/', 'src/ports/', 'src/rpc/'],
   'src/raft/core/': [],
@@ -63,9 +63,8 @@ const map: Readonly<Record<string, readonly string[]>> = {
   ],
   'src/dns/': ['src/consul-json/', 'src/follow/', 'src/ports/', 'src/state/', 'src/config/dns.ts'],
   'src/agent/': hosts,
-  'src/server/': [...servers, 'src/namespaces/state/'],
+  'src/server/': servers,
   'src/server/server.ts': [...servers, 'src/namespaces/', 'src/server/'],
-  'src/namespaces/state/': ['src/state/'],
   // It runs the parts of an agent once more for each namespace.
   'src/namespaces/': belowFeatures,
   'src/namespaces/access/': [...cores, 'src/api/'],
@@ -91,14 +90,7 @@ const map: Readonly<Record<string, readonly string[]>> = {
     'src/watch/',
   ],
   // Compares the records of two clusters, and reads them as requests would be read.
-  'src/cli/migrate/': [
-    ...cores,
-    'src/archive/',
-    'src/cli/',
-    'src/config/',
-    'src/features/',
-    'src/namespaces/state/',
-  ],
+  'src/cli/migrate/': [...cores, 'src/archive/', 'src/cli/', 'src/config/', 'src/features/'],
   // What programs import.
   'src/index.ts': ['src/embedded.ts'],
   'src/embedded.ts': ['src/'],
@@ -134,7 +126,6 @@ const meshOrder = [
   'explain',
 ]
 const pure = [
-  'src/namespaces/state/',
   'src/key-plan/',
   'src/records/',
   'src/base/',

@@ -1,4 +1,4 @@
-import { readSections } from '../namespaces/state/sections.ts'
+import { readSections } from '../state/namespaces/sections.ts'
 import type { Omission } from './consul/index.ts'
 import { inOurFormat } from './consul-state.ts'
 import { type ListedRecord, type Table } from '../state/index.ts'

@@ -1,5 +1,5 @@
-import type { Stores } from '../namespaces/state/stores.ts'
-import { envelopeOf } from '../namespaces/state/envelope.ts'
+import type { Stores } from '../state/namespaces/stores.ts'
+import { envelopeOf } from '../state/namespaces/envelope.ts'
 import { gates } from '../base/format-level.ts'
 import { memory } from '../base/system/memory.ts'
 import {

@@ -1,7 +1,7 @@
 /** The replicated registry, as a server provides it to its HTTP handlers. */
 import { hash, randomUUID } from 'node:crypto'
-import { adoptionOfAll } from '../namespaces/state/adoption.ts'
-import type { Stores } from '../namespaces/state/stores.ts'
+import { adoptionOfAll } from '../state/namespaces/adoption.ts'
+import type { Stores } from '../state/namespaces/stores.ts'
 import type { Clock } from '../base/clock.ts'
 import { Listeners } from '../base/listeners.ts'
 import { failure, isFailure } from '../base/failure.ts'

@@ -285,7 +285,7 @@ export const mutations: Readonly<Record<string, Mutation>> = {
       'A notification queued while a backlog is partly delivered to a slow or flaky receiver overtakes waiting ones, so a recovery can arrive before its failure and the receiver ends with the wrong state.',
   },
   'namespace-deletes-keys-of-default': {
-    file: 'src/namespaces/state/stores.ts',
+    file: 'src/state/namespaces/stores.ts',
     find: `if (envelope) {`,
     replace: `if (envelope && command.type !== 'kv-delete') {`,
     effect: 'Deleting a key in a namespace deletes that of default instead.',

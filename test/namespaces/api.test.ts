@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { namespaceJson } from '../../src/namespaces/api/json.ts'
-import { namespaceTable } from '../../src/namespaces/state/table.ts'
+import { namespaceTable } from '../../src/state/namespaces/table.ts'
 import { ask, registryWorld } from '../support/api-world.ts'
 import { Log, setKey } from './log.ts'
 

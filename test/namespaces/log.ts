@@ -1,7 +1,7 @@
 /** The stores of one server, behind the real encoding of log entries. */
 import { gates } from '../../src/base/format-level.ts'
-import { adoptionOfAll } from '../../src/namespaces/state/adoption.ts'
-import { Stores } from '../../src/namespaces/state/stores.ts'
+import { adoptionOfAll } from '../../src/state/namespaces/adoption.ts'
+import { Stores } from '../../src/state/namespaces/stores.ts'
 import { entryOf, stateMachine } from '../../src/server/machine.ts'
 import type { Command, StateStore } from '../../src/state/index.ts'
 import { newStore } from '../support/new-store.ts'

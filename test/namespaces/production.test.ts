@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { gates } from '../../src/base/format-level.ts'
 import { putCommandOf } from '../../src/namespaces/api/json.ts'
-import { isProductionIn } from '../../src/namespaces/state/table.ts'
+import { isProductionIn } from '../../src/state/namespaces/table.ts'
 import { entryOf } from '../../src/server/machine.ts'
 import { ask, registryWorld } from '../support/api-world.ts'
 import { creation, Log } from './log.ts'

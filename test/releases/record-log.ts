@@ -10,7 +10,7 @@ import { gzipSync } from 'node:zlib'
 import fc from 'fast-check'
 import { version } from '../../src/base/version.ts'
 import { endPause } from '../../src/features/mesh/mesh-gateways/pause.ts'
-import { Stores } from '../../src/namespaces/state/stores.ts'
+import { Stores } from '../../src/state/namespaces/stores.ts'
 import {
   authorOf,
   decodeCommand,

@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest'
-import { Stores } from '../../src/namespaces/state/stores.ts'
+import { Stores } from '../../src/state/namespaces/stores.ts'
 import { ServerRegistry } from '../../src/server/registry.ts'
 import { failure } from '../../src/base/failure.ts'
 import { silentMetrics } from '../../src/base/metrics.ts'

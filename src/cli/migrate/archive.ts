@@ -1,5 +1,5 @@
 /** A snapshot of either cluster in memory. Both must fit into the memory of a server anyway. */
-import { readSections } from '../../namespaces/state/sections.ts'
+import { readSections } from '../../state/namespaces/sections.ts'
 import { inOurFormat, type Omission } from '../../archive/consul-state.ts'
 import { openArchive } from '../../archive/read-archive.ts'
 import type { ListedRecord } from '../../state/index.ts'

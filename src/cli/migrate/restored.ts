@@ -1,5 +1,5 @@
 /** What `snapshot restore` reports about an archive, which it reads as a stream. */
-import { readSections } from '../../namespaces/state/sections.ts'
+import { readSections } from '../../state/namespaces/sections.ts'
 import { inOurFormat, type Omission } from '../../archive/consul-state.ts'
 import type { Finding } from '../../archive/finding.ts'
 import { openArchive } from '../../archive/read-archive.ts'

@@ -6,6 +6,6 @@ export const namespaces: Feature = {
   name: 'namespaces',
   isNamespaced: true,
   routes: namespaceRoutes,
-  tables: () => import('../../namespaces/state/table.ts'),
+  tables: () => import('../../state/namespaces/table.ts'),
   server: () => import('./server.ts'),
 }

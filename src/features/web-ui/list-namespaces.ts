@@ -5,7 +5,7 @@ import { freshness, type RegistryContext } from '../../api/reading/registry-cont
 import { jsonReply } from '../../api/replies.ts'
 import { allRights } from '../../api/rights.ts'
 import { fairSemaphore, runSteps, type Steps } from '../../base/steps.ts'
-import { isProductionIn } from '../../namespaces/state/table.ts'
+import { isProductionIn } from '../../state/namespaces/table.ts'
 import { statesOf } from '../../ports/namespaces.ts'
 import type { ApiReply } from '../../ports/request.ts'
 import { countAlerts } from '../notifications/list-alerts.ts'

@@ -6,7 +6,7 @@ import { defaultNamespace } from '../../base/rules/namespace.ts'
 import { MiB } from '../../base/syntax/bytes.ts'
 import type { NamespaceUsage } from '../../ports/namespaces.ts'
 import * as decode from '../../records/decode.ts'
-import type { NamespaceRecord, PutNamespaceCommand } from '../state/table.ts'
+import type { NamespaceRecord, PutNamespaceCommand } from '../../state/namespaces/table.ts'
 import { requireValidName } from './rules.ts'
 
 export interface NamespaceJson {

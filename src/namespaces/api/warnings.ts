@@ -4,7 +4,7 @@ import { defaultNamespace } from '../../base/rules/namespace.ts'
 import { formatBytes } from '../../base/syntax/bytes.ts'
 import { accessWarnings } from '../access/warnings.ts'
 import { knowsNamespaces } from '../server/members.ts'
-import type { NamespaceRecord } from '../state/table.ts'
+import type { NamespaceRecord } from '../../state/namespaces/table.ts'
 import type { NamespaceContext } from './handlers.ts'
 
 const namesMax = 10

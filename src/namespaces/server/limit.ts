@@ -5,8 +5,8 @@ import type { Quota } from '../../server/quota/capacity.ts'
 import { StateQuota } from '../../server/quota/state-quota.ts'
 import type { RegistryParts, ServerRegistry } from '../../server/registry.ts'
 import type { Command } from '../../state/index.ts'
-import type { NamespaceStore } from '../state/namespace-store.ts'
-import { namespaceTable } from '../state/table.ts'
+import type { NamespaceStore } from '../../state/namespaces/namespace-store.ts'
+import { namespaceTable } from '../../state/namespaces/table.ts'
 
 const defaultShare = 1 / 4
 

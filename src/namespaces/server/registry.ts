@@ -7,8 +7,8 @@ import { boundTo } from '../../ports/request.ts'
 import { ServerRegistry, type RegistryParts, type RegistrySettings } from '../../server/registry.ts'
 import { serfHealth } from '../../state/catalog/serf-health.ts'
 import type { Author, Command, ServiceData } from '../../state/index.ts'
-import type { NamespaceStore } from '../state/namespace-store.ts'
-import { namespaceGone } from '../state/stores.ts'
+import type { NamespaceStore } from '../../state/namespaces/namespace-store.ts'
+import { namespaceGone } from '../../state/namespaces/stores.ts'
 import { NamespaceLimit } from './limit.ts'
 
 export class NamespaceRegistry extends ServerRegistry {

@@ -12,7 +12,7 @@ import {
   onlyInDefault,
   requireValidName,
 } from '../api/rules.ts'
-import { namespaceGone } from '../state/stores.ts'
+import { namespaceGone } from '../../state/namespaces/stores.ts'
 import type { ServedNamespace, ServerNamespaces } from './namespaces.ts'
 
 type Directory = Pick<ServerNamespaces<ServerApi>, 'get' | 'root'>

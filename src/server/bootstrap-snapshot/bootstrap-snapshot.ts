@@ -1,6 +1,6 @@
 /** `bootstrap_snapshot`: a new cluster restores a backup before anybody sees its state. See DESIGN.md in this directory. */
-import { adoptionOfAll } from '../../namespaces/state/adoption.ts'
-import { Stores } from '../../namespaces/state/stores.ts'
+import { adoptionOfAll } from '../../state/namespaces/adoption.ts'
+import { Stores } from '../../state/namespaces/stores.ts'
 import { exponentialBackoff } from '../../base/backoff.ts'
 import { Cancellation } from '../../base/cancellation.ts'
 import type { Clock } from '../../base/clock.ts'

@@ -1,7 +1,7 @@
 /** Starts the Raft node of a server, with its log, snapshots and transport. */
 import { join } from 'node:path'
 import type { Server as GrpcServer } from '@grpc/grpc-js'
-import type { Stores } from '../../namespaces/state/stores.ts'
+import type { Stores } from '../../state/namespaces/stores.ts'
 import type { Network } from '../../agent/network.ts'
 import { hostMemoryBytes } from '../../base/system/memory.ts'
 import type { AgentConfig } from '../../config/config.ts'

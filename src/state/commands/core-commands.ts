@@ -31,7 +31,7 @@ export const coreCommands = {
 
 /** First bytes that are not the number of a command. */
 export const otherNumbers = {
-  /** Begins an entry for a namespace other than `default`: see src/namespaces/state/envelope.ts. */
+  /** Begins an entry for a namespace other than `default`: see src/state/namespaces/envelope.ts. */
   envelope: 95,
   /** An entry may begin with this number and the time at which it was written, before the first byte of its command. */
   timed: 11,

@@ -27,7 +27,7 @@ export const kindsOnNode: ReadonlySet<number> = new Set([kinds.service, kinds.ch
 /** A frame of this kind is not a record itself, but contains several: see `blocks.ts`. */
 export const blockKind = 15
 
-/** A frame of this kind begins the snapshot of a namespace: see src/namespaces/state/sections.ts. */
+/** A frame of this kind begins the snapshot of a namespace: see src/state/namespaces/sections.ts. */
 export const sectionKind = 16
 
 export type KindName = keyof typeof kinds

@@ -31,7 +31,7 @@ export const register = (name: Namespace, port: number): Operation => ({
   isInMesh: false,
 })
 
-const inStores = { file: 'src/namespaces/state/stores.ts', find: `root.skip(position)\n      const store =` }
+const inStores = { file: 'src/state/namespaces/stores.ts', find: `root.skip(position)\n      const store =` }
 
 export const leaks = {
   'write-reaches-longer-name': {

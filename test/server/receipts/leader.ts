@@ -1,5 +1,5 @@
 /** A leader with ACLs and the real write path, on a log that commits when the test says so. */
-import { Stores } from '../../../src/namespaces/state/stores.ts'
+import { Stores } from '../../../src/state/namespaces/stores.ts'
 import { failure } from '../../../src/base/failure.ts'
 import { newestLevel } from '../../../src/base/format-level.ts'
 import { silentMetrics } from '../../../src/base/metrics.ts'

@@ -1,5 +1,5 @@
 /** Prevents a server from serving data that the others do not share, in cases that Raft itself cannot detect. */
-import type { Stores } from '../../../namespaces/state/stores.ts'
+import type { Stores } from '../../../state/namespaces/stores.ts'
 import type { ServerDirectory } from '../../../agent/membership/server-directory.ts'
 import type { ClusterAddress } from '../../../agent/membership/tags.ts'
 import type { Clock } from '../../../base/clock.ts'

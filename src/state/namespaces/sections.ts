@@ -4,9 +4,9 @@
  */
 import { failure } from '../../base/failure.ts'
 import { namespaceFault } from '../../base/rules/namespace.ts'
-import { readSnapshot, type ListedRecord, type Table } from '../../state/index.ts'
-import type { OnRecord } from '../../state/snapshot/snapshot-adoption.ts'
-import { sectionKind } from '../../state/snapshot/snapshot-format.ts'
+import { readSnapshot, type ListedRecord, type Table } from '../index.ts'
+import type { OnRecord } from '../snapshot/snapshot-adoption.ts'
+import { sectionKind } from '../snapshot/snapshot-format.ts'
 import { hasOwnStore, namespaceTable, type NamespaceRecord } from './table.ts'
 
 /** Both methods throw `snapshot.damaged`. */

@@ -5,7 +5,7 @@
  * A write can enter the log behind the deletion of its namespace, and behind the creation of another with the
  * same name. The index keeps it out of that successor.
  */
-import { otherNumbers } from '../../state/commands/core-commands.ts'
+import { otherNumbers } from '../commands/core-commands.ts'
 
 const lengthAt = 9
 const nameAt = 10

@@ -1,6 +1,6 @@
 /** Adapts a backup with all its namespaces to this cluster. Pure. */
 import { failure } from '../../base/failure.ts'
-import type { Adoption, AdoptionOptions } from '../../state/snapshot/snapshot-adoption.ts'
+import type { Adoption, AdoptionOptions } from '../snapshot/snapshot-adoption.ts'
 import { sectionFrame, SectionReader, type ChunkReader } from './sections.ts'
 import type { Stores } from './stores.ts'
 import { isProductionIn } from './table.ts'

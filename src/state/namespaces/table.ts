@@ -3,8 +3,8 @@ import { gates } from '../../base/format-level.ts'
 import { defaultNamespace, namespacesMax } from '../../base/rules/namespace.ts'
 import { field, internal, optional, record, stamps } from '../../records/record.ts'
 import { count, flag, labels, text, type TypeOf } from '../../records/types.ts'
-import type { StateReader } from '../../state/index.ts'
-import { table, type CommandDeclaration, type Table, type Unstamped } from '../../state/schema/table.ts'
+import type { StateReader } from '../index.ts'
+import { table, type CommandDeclaration, type Table, type Unstamped } from '../schema/table.ts'
 
 export const namespaceRecord = record({
   name: field('Name', text),
@@ -38,7 +38,7 @@ export interface DeleteNamespaceCommand {
   readonly force: boolean
 }
 
-declare module '../../state/commands/command.ts' {
+declare module '../commands/command.ts' {
   interface FeatureCommands {
     readonly namespaces: PutNamespaceCommand | DeleteNamespaceCommand
   }

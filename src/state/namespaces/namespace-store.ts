@@ -2,14 +2,8 @@
 import type { Coordinate } from '../../base/coordinate.ts'
 import { gates } from '../../base/format-level.ts'
 import { stopAll, type Stop } from '../../base/stop.ts'
-import {
-  StateStore,
-  type AccessReader,
-  type Author,
-  type SetMetadataCommand,
-  type Topic,
-} from '../../state/index.ts'
-import { namespacesTopic } from '../../state/topics.ts'
+import { StateStore, type AccessReader, type Author, type SetMetadataCommand, type Topic } from '../index.ts'
+import { namespacesTopic } from '../topics.ts'
 import { encodeEnvelope } from './envelope.ts'
 import { namespaceTable } from './table.ts'
 

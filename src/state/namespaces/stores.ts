@@ -5,18 +5,10 @@
 import { shareAmong } from '../../base/rules/namespace.ts'
 import { counted } from '../../base/counted.ts'
 import { Listeners } from '../../base/listeners.ts'
-import type {
-  Author,
-  Command,
-  CommandResult,
-  Schema,
-  StateStore,
-  StateUsage,
-  Table,
-} from '../../state/index.ts'
-import { isAgentsNode, type AgentIdentity } from '../../state/catalog/agent-nodes.ts'
-import { StateHash } from '../../state/state-hash.ts'
-import type { StagedRestore } from '../../state/store.ts'
+import type { Author, Command, CommandResult, Schema, StateStore, StateUsage, Table } from '../index.ts'
+import { isAgentsNode, type AgentIdentity } from '../catalog/agent-nodes.ts'
+import { StateHash } from '../state-hash.ts'
+import type { StagedRestore } from '../store.ts'
 import { nameOnEnvelope } from './envelope.ts'
 import { NamespaceStore } from './namespace-store.ts'
 import { sectionFrame, SectionReader } from './sections.ts'
