@@ -64,21 +64,19 @@ const map: Readonly<Record<string, readonly string[]>> = {
   'src/dns/': ['src/consul-json/', 'src/follow/', 'src/ports/', 'src/state/', 'src/config/dns.ts'],
   'src/agent/': hosts,
   'src/server/': servers,
-  'src/server/server.ts': [...servers, 'src/namespaces/', 'src/server/'],
   // It runs the parts of an agent once more for each namespace.
   'src/namespaces/': belowFeatures,
   'src/namespaces/access/': [...cores, 'src/api/'],
   'src/features/': belowFeatures,
-  // `boot.ts` and the files `boot-*.ts`.
-  'src/boot': [...belowFeatures, 'src/features/', 'src/log/'],
+  'src/boot/': [...belowFeatures, 'src/features/', 'src/log/'],
   'src/cli/': [
     'src/access/',
     'src/agent/discovery/',
     'src/api/client/',
     'src/archive/',
-    'src/boot.ts',
-    'src/boot-identity.ts',
-    'src/boot-server.ts',
+    'src/boot/start.ts',
+    'src/boot/identity.ts',
+    'src/boot/server-role.ts',
     'src/config/',
     'src/features/',
     'src/follow/',
@@ -277,7 +275,7 @@ test('format levels come from the table of gates, and every gate is used', () =>
 })
 
 test('nothing that an agent loads at startup imports the ASN.1 library', () => {
-  const isRoot = /^src\/(?:boot[^/]*|features\/.*\/(?:feature|server|tables))\.ts$/
+  const isRoot = /^src\/(?:boot\/[^/]*|features\/.*\/(?:feature|server|tables))\.ts$/
   const loaded = new Set(sources.filter((file) => isRoot.test(file)))
   const importers: string[] = []
   for (const file of loaded) {

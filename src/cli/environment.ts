@@ -1,4 +1,4 @@
-import type { StartAgent } from '../boot.ts'
+import type { StartAgent } from '../boot/start.ts'
 import type { Program, RunningProgram } from './program.ts'
 
 /** The commands' interface to the outside world, apart from the agent's API. */

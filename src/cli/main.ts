@@ -62,12 +62,14 @@ const cli: CliEnvironment = {
     const tuneAfter = config.server
       ? (await import('./agent/heap-growth.ts')).letHeapGrowAfter
       : (await import('./agent/pretenuring.ts')).stopPretenuringAfter
-    const start = tuneAfter(import('../boot.ts').then((boot) => boot.startAgent(config, ...others)))
+    const start = tuneAfter(import('../boot/start.ts').then((boot) => boot.startAgent(config, ...others)))
     return config.server ? start : collectGarbageAfter(start)
   },
   recovery: {
-    read: async (dataDir, datacenter) => (await import('../boot-server.ts')).readRemains(dataDir, datacenter),
-    write: async (dataDir, servers) => (await import('../boot-server.ts')).writePeersFile(dataDir, servers),
+    read: async (dataDir, datacenter) =>
+      (await import('../boot/server-role.ts')).readRemains(dataDir, datacenter),
+    write: async (dataDir, servers) =>
+      (await import('../boot/server-role.ts')).writePeersFile(dataDir, servers),
   },
   startProgram,
   // An agent survives SIGHUP anyway, and reloads.

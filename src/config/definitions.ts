@@ -123,7 +123,7 @@ function withCheckLast(service: Block): Block {
   return { ...others, checks: [checks ?? [], check ?? []].flat() }
 }
 
-function resolveDefinitions(choices: Choices, home: string): Definitions {
+function resolveDefinitions(choices: Choices, agentDefault: string): Definitions {
   const checkBlocks = [
     ...(choices.get(blockSettings.check) ?? []),
     ...(choices.get(blockSettings.checks) ?? []),
@@ -138,7 +138,7 @@ function resolveDefinitions(choices: Choices, home: string): Definitions {
       const file = choices.fileOf(block)
       const isUnchecked = registration.checks.length === 0
       if (isUnchecked && !neighbours.has(file)) neighbours.set(file, registration.service.id)
-      return placedService(registration, named ?? home)
+      return placedService(registration, named ?? agentDefault)
     }),
     checks: each(choices, { what: 'check', blocks: checkBlocks }, (block) => {
       const { named, rest } = takeNamespace(straighten(block) as Block)
@@ -148,8 +148,8 @@ function resolveDefinitions(choices: Choices, home: string): Definitions {
         throw failure('api.bad-request', { reason: 'Missing check name' })
       const definition = checkDefinition(body, 'Bad check status')
       adviseOnCheck(definition, neighbours.get(choices.fileOf(block)), warn)
-      if (named === undefined) refuseAmbiguousAlias(definition, home)
-      return placedCheck(definition, named ?? (definition.serviceId ? home : defaultNamespace))
+      if (named === undefined) refuseAmbiguousAlias(definition, agentDefault)
+      return placedCheck(definition, named ?? (definition.serviceId ? agentDefault : defaultNamespace))
     }),
   }
 }
@@ -170,9 +170,9 @@ function placedService(registration: ServiceRegistration, namespace: string): Se
 }
 
 /** The host's checks run in `default`, so a namesake there would decide the health of all services here. */
-function refuseAmbiguousAlias({ serviceId, action }: CheckDefinition, home: string): void {
-  if (serviceId || action.kind !== 'alias' || home === defaultNamespace) return
-  const reason = `a check of the host would look for ${JSON.stringify(action.service || action.node)} in the namespace default, not in "${home}"; add service_id, or namespace = "default"`
+function refuseAmbiguousAlias({ serviceId, action }: CheckDefinition, agentDefault: string): void {
+  if (serviceId || action.kind !== 'alias' || agentDefault === defaultNamespace) return
+  const reason = `a check of the host would look for ${JSON.stringify(action.service || action.node)} in the namespace default, not in "${agentDefault}"; add service_id, or namespace = "default"`
   throw failure('api.bad-request', { reason })
 }
 

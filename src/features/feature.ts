@@ -1,8 +1,8 @@
 /**
  * What a feature declares. The core receives these declarations as arguments and never imports a feature. A hook needs
- * at least two users: `src/boot*.ts` calls anything that is specific to one feature by name.
+ * at least two users: `src/boot/` calls anything that is specific to one feature by name.
  */
-import type { Memberships } from '../namespaces/agent/memberships.ts'
+import type { LocalNamespaces } from '../namespaces/agent/local-namespaces.ts'
 import type { Namespaces } from '../ports/namespaces.ts'
 import type { LocalServices } from '../agent/local/local-services.ts'
 import type { AgentContext } from '../api/agent-context.ts'
@@ -31,8 +31,13 @@ import type { Table } from '../state/index.ts'
 /** Every agent and the command line load this part, so it imports only small tables. Code is behind `import()`. */
 export interface Feature {
   readonly name: string
-  /** Its server part runs once for each namespace. Otherwise it runs only in `default`. */
-  readonly isNamespaced?: true
+  /**
+   * How it meets namespaces. See "Namespaces" in DESIGN.md.
+   * - `each`: its records exist in each namespace, and its server part is opened once for each.
+   * - `shared`: it is opened once, and covers all namespaces itself.
+   * - `default-only`: it is opened once, and refused elsewhere.
+   */
+  readonly namespaces: 'each' | 'shared' | 'default-only'
   /** The feature reads the values with `settingsOf`. */
   readonly settings?: FeatureSettings
   /** The table from the feature's `metrics.ts`. */
@@ -96,7 +101,7 @@ export type XdsObserver = (read: XdsRead) => Stop
 export interface AgentPorts {
   readonly local: LocalServices
   /** The local services of all namespaces. */
-  readonly memberships: Memberships
+  readonly locals: LocalNamespaces
   /** The agents of this datacenter. */
   readonly pool: GossipPool
   /** Sends a request to the registry, with the agent's own token. */
@@ -110,7 +115,7 @@ export interface ServingPorts extends Pick<AgentPorts, 'tokens' | 'callers'> {
   /** This agent's complete API, in the namespace `default`. Requests without a token use the default token. */
   readonly api: ApiHandler
   /** The same in the agent's `default_namespace`. */
-  readonly apiAtHome: ApiHandler
+  readonly apiInAgentDefault: ApiHandler
   /** Undefined if the agent records no consumers. */
   readonly xdsObserver?: XdsObserver | undefined
   /** For `ports.grpc_tls`. */

@@ -92,16 +92,20 @@ export interface RouteFacts {
    */
   readonly scope?: 'partition' | 'cluster'
   /**
-   * What the endpoint does outside the namespace `default`. Without this, it is refused there.
+   * What the endpoint does outside the namespace `default`. Every route must declare it.
    * - `each`: it exists in each namespace.
-   * - `shared`: it ignores the choice, because clients send theirs everywhere.
+   * - `default-only`: it is refused there, like the mesh.
+   * - `shared`: it concerns the whole cluster or agent, and ignores a name, because clients send theirs everywhere.
    * - `unless-named`: shared, but refuses a caller who names a namespace, and so expects a limited effect.
    * - `unless-existing`: the same, but it ignores an unknown name, as it did before namespaces.
    */
-  readonly namespaces?: 'each' | 'shared' | 'unless-named' | 'unless-existing'
+  readonly namespaces?: 'each' | 'default-only' | 'shared' | 'unless-named' | 'unless-existing'
   /** The objects in the body whose `Namespace` chooses, as paths such as `Service.Check`. Empty is the body itself. */
   readonly namespaceIn?: readonly string[]
-  /** Those whose `Namespace` refers to another record. It must agree, but does not choose. */
+  /**
+   * Those whose `Namespace` only points to another record, such as a session's `ServiceChecks`. A session from a dev
+   * host that points to a check in prod must not be created in prod for that reason, so the request is refused.
+   */
   readonly namespaceReferences?: readonly string[]
   /** It creates a session, by default on the agent's node, which must therefore be in the namespace. */
   readonly needsOwnNode?: boolean
@@ -165,7 +169,7 @@ export interface ClassifiedRequest extends ApiRequest {
 
 export type ClassifiedHandler = (request: ClassifiedRequest) => Promise<ApiReply>
 
-/** A step in request handling: it handles the request, or passes it to `next`. boot-layers.ts lists them all. */
+/** A step in request handling: it handles the request, or passes it to `next`. `src/boot/layers.ts` lists them all. */
 export type Layer = (next: ClassifiedHandler) => ClassifiedHandler
 
 /** Whether requests with this method may change something. */

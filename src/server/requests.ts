@@ -1,4 +1,4 @@
-/** Creates the request layers that only servers have. boot-layers.ts has their order. */
+/** Creates the request layers that only servers have. `src/boot/layers.ts` has their order. */
 import { hash } from 'node:crypto'
 import { findToken } from '../access/token-policies.ts'
 import type { Shutdown } from '../base/shutdown.ts'

@@ -1,10 +1,8 @@
 /** The server part of an agent: its Raft node and the registry that it serves. See DESIGN.md for its two phases. */
 import { Server as GrpcServer } from '@grpc/grpc-js'
-import type { OpenScope } from '../namespaces/scope.ts'
-import { inItsNamespace } from '../namespaces/server/requests.ts'
-import { ServerNamespaces, type OpenApi } from '../namespaces/server/namespaces.ts'
 import { Stores } from '../state/namespaces/stores.ts'
 import { Shutdown } from '../base/shutdown.ts'
+import type { Stop } from '../base/stop.ts'
 import type { Logger } from '../base/logger.ts'
 import type { Joiners } from '../agent/membership/join-cluster.ts'
 import type { Pools } from '../agent/membership/pools.ts'
@@ -28,9 +26,9 @@ import { ownServer } from './own-server.ts'
 import { openServerPort } from './port.ts'
 import { RefusedResults } from './refused-results.ts'
 import { openGroup, type RaftGroup } from './group.ts'
-import { ServerRegistry } from './registry.ts'
+import { ServerRegistry, type RegistryParts } from './registry.ts'
 import { createLayers, openRouter, type ServerLayers } from './requests.ts'
-import { startTasks, type ServerTasks } from './tasks.ts'
+import { startTasks, type ServerTasks, type SharedTaskParts } from './tasks.ts'
 import { catchUpConditions } from './until-caught-up.ts'
 import { Receipts } from './receipts/receipts.ts'
 
@@ -51,9 +49,8 @@ export interface ServerParts<Api extends ServerApi> {
   readonly elsewhere: (request: ClassifiedRequest) => string | undefined
   /** Stacks a server's request layers, in order, around its API. */
   readonly stackLayers: (layers: ServerLayers, api: ClassifiedHandler) => ClassifiedHandler
-  /** Called for `default` before the first request arrives, and then for each other namespace. */
-  readonly openApi: OpenApi<Api>
-  readonly openScope: OpenScope
+  /** Called before the first request arrives. `registryParts` can build the registries of other namespaces. */
+  readonly openApi: (root: ServerRegistry, registryParts: RegistryParts, shutdown: Shutdown) => Promise<Api>
   readonly onFatal: (error: Error) => void
 }
 
@@ -65,13 +62,14 @@ export interface ServerApi {
   readonly tasks: readonly ServerTasks[]
   /** The layer that requests from other agents pass through first. */
   readonly fromAgents: Layer
+  /** Starts the tasks of the namespaces other than `default`. */
+  readonly namespaces: { start(shared: SharedTaskParts): Stop }
 }
 
 export interface OpenServer<Api extends ServerApi> {
   readonly self: OwnServer
   readonly registry: Registry
   readonly api: Api
-  readonly namespaces: ServerNamespaces<Api>
   /** Handles any request for the registry: here, at the leader, or in another datacenter. */
   readonly handler: ClassifiedHandler
   /** The second phase: starts everything that needs gossip. */
@@ -117,11 +115,10 @@ async function open<Api extends ServerApi>(
   measureState(metrics, state, sessions)
   addConditions(resources.conditions, group, registry)
 
-  const namespaces = new ServerNamespaces(registryParts, registry)
-  const api = await namespaces.open(shutdown)
+  const api = await parts.openApi(registry, registryParts, shutdown)
   const layers = createLayers({ ...parts, ...group, tools, router, snapshot, state, receipts, isCaughtUp })
-  const handler = parts.stackLayers(layers, inItsNamespace(namespaces, api.handler))
-  const fromAgents = namespaces.fromAgents(api, handler)
+  const handler = parts.stackLayers(layers, api.handler)
+  const fromAgents = api.fromAgents(handler)
   const answer = countedRequests((request) => fromAgents(classify(request)), metrics)
   const refused = new RefusedResults(registry, tools.clock)
   const answerConsul = refused.noting(answer, (request) => classify(request).route.takesResults === true)
@@ -139,14 +136,13 @@ async function open<Api extends ServerApi>(
     self,
     registry,
     api,
-    namespaces,
     handler,
     joinCluster(opened, joiners) {
       gossip.resolve(opened)
       const ask = (request: ApiRequest) => handler(classify(request))
       const taskParts = { config, tools, network, group, registry, snapshot, pools: opened, ask, refused }
       const { conditions } = resources
-      shutdown.push(startTasks({ ...taskParts, joiners, conditions, namespaces }, api.tasks))
+      shutdown.push(startTasks({ ...taskParts, joiners, conditions, namespaces: api.namespaces }, api.tasks))
     },
     async stop() {
       // Saves writers from waiting for an election.

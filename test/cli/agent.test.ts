@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { failure } from '../../src/base/failure.ts'
-import type { RunningAgent } from '../../src/boot.ts'
+import type { RunningAgent } from '../../src/boot/start.ts'
 import type { CliEnvironment } from '../../src/cli/environment.ts'
 import { runWith } from './fake-environment.ts'
 

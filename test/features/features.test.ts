@@ -25,7 +25,7 @@ const serverCode = /^src\/(server|raft|consul-rpc)\/|^src\/features\/\w+\/(on-)?
 const runningAccessControl = /^src\/features\/acl\/(on-|tokens\/|login\/|api\/|replication|access-keeper)/
 
 test('the code and the library for OIDC load only with such an auth method, or with its command', () => {
-  const entries = ['src/boot.ts', 'src/boot-server.ts', 'src/cli/commands/login.ts']
+  const entries = ['src/boot/start.ts', 'src/boot/server-role.ts', 'src/cli/commands/login.ts']
   const ofAccess = ['on-agent', 'on-client', 'on-server', 'tables', 'server', 'login/jwt', 'login/kubernetes']
   const loaded = [...entries, ...ofAccess.map((name) => `src/features/acl/${name}.ts`)].flatMap(loadedWith)
   const isFlow = (file: string): boolean =>
@@ -35,27 +35,29 @@ test('the code and the library for OIDC load only with such an auth method, or w
 })
 
 test('a client agent loads no code of servers, also with access control', () => {
-  const entries = ['src/boot.ts', 'src/features/acl/on-agent.ts', 'src/features/acl/on-client.ts']
+  const entries = ['src/boot/start.ts', 'src/features/acl/on-agent.ts', 'src/features/acl/on-client.ts']
   const loaded = entries.flatMap(loadedWith)
   expect(loaded).toContain('src/agent/client/forwarder.ts')
   expect(loaded.filter((file) => serverCode.test(file))).toEqual([])
 })
 
 test('no agent loads access control while it is disabled', () => {
-  const loaded = ['src/boot.ts', 'src/boot-server.ts', 'src/features/acl/server.ts'].flatMap(loadedWith)
+  const loaded = ['src/boot/start.ts', 'src/boot/server-role.ts', 'src/features/acl/server.ts'].flatMap(
+    loadedWith,
+  )
   expect(loaded).toContain('src/server/server.ts')
   expect(loaded.filter((file) => runningAccessControl.test(file))).toEqual([])
 })
 
 test('a client agent without proxies loads only the declarations of the service mesh', () => {
-  const loaded = loadedWith('src/boot.ts').filter((file) => file.startsWith('src/features/mesh/'))
+  const loaded = loadedWith('src/boot/start.ts').filter((file) => file.startsWith('src/features/mesh/'))
   expect(loaded).toContain('src/features/mesh/xds/feature.ts')
   expect(loaded.filter((file) => !/\/(feature|metrics|routes|settings|versions)\.ts$/.test(file))).toEqual([])
 })
 
 test('a server without proxies loads nothing that serves them', () => {
   const entries = globSync('src/features/mesh/*/{server,tables}.ts', { cwd: root, exclude: ['**/xds/*'] })
-  const loaded = ['src/boot-server.ts', ...entries].flatMap(loadedWith)
+  const loaded = ['src/boot/server-role.ts', ...entries].flatMap(loadedWith)
   expect(loaded).toContain('src/features/mesh/ca/ca-manager.ts')
   const forProxies = /^src\/features\/mesh\/(watch|envoy|proxy|grpc|ca\/agent)\/|envoy-api/
   expect(loaded.filter((file) => forProxies.test(file))).toEqual([])
@@ -63,7 +65,9 @@ test('a server without proxies loads nothing that serves them', () => {
 
 test('what runs API gateways, mesh gateways and Vault loads only with them', () => {
   const ofServers = globSync('src/features/{*,mesh/*}/{server,tables}.ts', { cwd: root })
-  const loaded = ['src/boot-server.ts', 'src/cli/commands/connect/proxy.ts', ...ofServers].flatMap(loadedWith)
+  const loaded = ['src/boot/server-role.ts', 'src/cli/commands/connect/proxy.ts', ...ofServers].flatMap(
+    loadedWith,
+  )
   expect(loaded).toContain('src/features/mesh/envoy/sidecar.ts')
   const rare = /\/mesh\/(api-gateway\/|(watch|envoy)\/(api|mesh)-gateway|ca\/vault\/)/
   expect(loaded.filter((file) => rare.test(file))).toEqual([])

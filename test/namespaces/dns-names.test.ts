@@ -26,13 +26,13 @@ test.each<[name: string, kind: string, namespace?: string | undefined, datacente
   ['web.service.dev.ns.default.ap', 'nothing'],
 ])('%s.consul is a %s', (...[name, kind, namespace, datacenter]) => {
   const parsed = subjectOf(`${name}.consul`.split('.'), place)
-  expect([parsed.subject.kind, parsed.namespace, parsed.datacenter]).toEqual([kind, namespace, datacenter])
+  expect([parsed.subject.kind, parsed.nsLabel, parsed.datacenter]).toEqual([kind, namespace, datacenter])
 })
 
 test('in a datacenter named ns, a keyword before it is no namespace', () => {
   const parse = (name: string) => subjectOf(name.split('.'), { ...place, datacenter: 'ns' })
   expect(parse('v1.node.service.ns.consul').subject).toEqual(parse('v1.node.service.consul').subject)
-  expect(parse('web.service.dev.ns.consul').namespace).toBe('dev')
+  expect(parse('web.service.dev.ns.consul').nsLabel).toBe('dev')
 })
 
 test.each([

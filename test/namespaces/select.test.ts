@@ -5,13 +5,13 @@ import { selectNamespace } from '../../src/namespaces/api/select.ts'
 import { apiRequest, type ApiRequest } from '../../src/ports/request.ts'
 import { classify } from '../support/routes.ts'
 
-async function select(home: string, line: string, body = '', header?: string) {
+async function select(agentDefault: string, line: string, body = '', header?: string) {
   const [method = '', target = ''] = line.split(' ')
   const { namespace, path } = splitNamespacePrefix(target)
   let passed: ApiRequest | undefined
   const next = async (request: ApiRequest) => ((passed = request), jsonReply(true))
   const handler = selectNamespace(
-    { home, handle: (_, request) => next(request), mayExist: async (name) => name === 'dev' },
+    { agentDefault, handle: (_, request) => next(request), mayExist: async (name) => name === 'dev' },
     next,
   )
   const headers = header === undefined ? {} : { 'x-consul-namespace': header }
@@ -29,11 +29,11 @@ const [conflict, unsupported, invalid] = ['namespace.conflict', 'namespace.unsup
 const dev = '{"Namespace":"dev"}'
 
 test.each<[expected: string, line: string, body?: string, header?: string]>([
-  ['home', 'GET /v1/kv/a'],
-  ['home', 'GET /v1/kv/a?ns=&dns=dev', '', ''],
-  ['home', 'PUT /v1/kv/a', dev],
-  ['home', 'PUT /v1/agent/service/register', `{"Namespace":"","Meta":${dev}}`],
-  ['home', 'PUT /v1/catalog/register', '{"Namespace":"dev"'],
+  ['agentDefault', 'GET /v1/kv/a'],
+  ['agentDefault', 'GET /v1/kv/a?ns=&dns=dev', '', ''],
+  ['agentDefault', 'PUT /v1/kv/a', dev],
+  ['agentDefault', 'PUT /v1/agent/service/register', `{"Namespace":"","Meta":${dev}}`],
+  ['agentDefault', 'PUT /v1/catalog/register', '{"Namespace":"dev"'],
   ['dev', 'GET /ns/dev/v1/kv/a'],
   ['dev', 'GET /v1/kv/a?raw&%6Es=d%65v'],
   ['dev', 'GET /v1/kv/a', '', 'dev'],
@@ -71,9 +71,9 @@ test.each<[expected: string, line: string, body?: string, header?: string]>([
   [unsupported, 'PUT /v1/acl/policy?ns=stray'],
   [unsupported, 'PUT /ns/dev/v1/agent/maintenance'],
 ])('%s: %s %s', async (expected, ...request) => {
-  for (const home of ['default', 'beta']) {
-    const { outcome, reply } = await select(home, ...request)
-    expect(outcome).toBe(expected === 'home' ? home : expected)
+  for (const agentDefault of ['default', 'beta']) {
+    const { outcome, reply } = await select(agentDefault, ...request)
+    expect(outcome).toBe(expected === 'agentDefault' ? agentDefault : expected)
     if (reply.status === 200)
       expect(reply.headers['X-Proconsul-Namespace']).toBe(outcome === 'default' ? undefined : outcome)
   }

@@ -29,7 +29,11 @@ export const agentRoutes: readonly Route<AgentContext>[] = answeredHere([
       wantsCallerAddress: true,
     }),
   ]),
-  get('/v1/event/list', events.list, { scope: 'cluster', permission: 'by-record' }),
+  get('/v1/event/list', events.list, {
+    namespaces: 'default-only',
+    scope: 'cluster',
+    permission: 'by-record',
+  }),
   ...sharing({ namespaces: 'shared', scope: 'partition' }, [
     get('/v1/agent/members', members.list, { permission: 'by-record' }),
     get('/v1/internal/consul-agents', members.listConsulAgents, {

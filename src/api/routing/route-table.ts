@@ -1,4 +1,5 @@
 /** Finds the route of each request once, when it arrives. Later layers read the facts from the route. */
+import { invariant } from '../../base/invariant.ts'
 import type { ApiHandler, ApiRequest } from '../../ports/request.ts'
 import type { ClassifiedHandler, ClassifiedRequest } from '../../ports/route.ts'
 import { agentFolders, agentRoutes } from './agent-routes.ts'
@@ -11,6 +12,11 @@ export class RouteTable extends RouteIndex {
   /** The table has the routes of the core, and those of all features, enabled or not. */
   constructor(featureRoutes: readonly Endpoint[]) {
     super([...registryRoutes, ...agentRoutes, ...featureRoutes], agentFolders)
+    for (const { method, pattern, namespaces } of this.all)
+      invariant(
+        namespaces,
+        `${method} ${pattern} declares 'namespaces'; see RouteFacts in src/ports/route.ts`,
+      )
   }
 
   readonly classify = (request: ApiRequest): ClassifiedRequest => ({

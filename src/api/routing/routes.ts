@@ -144,7 +144,12 @@ export const registryRoutes: readonly Route<RegistryContext>[] = [
     }),
   ]),
 
-  put('/v1/event/fire/', events.fire, { ...withoutLeader, scope: 'cluster', permission: eventWrite }),
+  put('/v1/event/fire/', events.fire, {
+    ...withoutLeader,
+    namespaces: 'default-only',
+    scope: 'cluster',
+    permission: eventWrite,
+  }),
   ...sharing({ namespaces: 'each', permission: 'by-record' }, [
     get('/v1/watch/kv/', watch.watchKeys, {
       isEndless: true,

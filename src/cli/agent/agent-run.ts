@@ -10,7 +10,7 @@ import type { AgentLog } from '../../log/log.ts'
 import { CliError } from '../cli-error.ts'
 import type { Reloader } from './reloader.ts'
 import { notifyReady } from './service-manager.ts'
-import type { RunningAgent } from '../../boot.ts'
+import type { RunningAgent } from '../../boot/start.ts'
 import type { CliEnvironment } from '../environment.ts'
 
 /** Time for an agent to leave the cluster before it is stopped anyway. */

@@ -6,7 +6,7 @@ import { awaitingRestart } from '../../config/reload.ts'
 import { tlsFilesOf } from '../../config/tls.ts'
 import { failure } from '../../base/failure.ts'
 import type { AgentLog } from '../../log/log.ts'
-import type { RunningAgent } from '../../boot.ts'
+import type { RunningAgent } from '../../boot/start.ts'
 import { tlsOf } from '../../config/tls-ports.ts'
 
 interface ReloaderParts {

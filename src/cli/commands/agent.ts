@@ -1,7 +1,7 @@
 import type { AgentConfig } from '../../config/config.ts'
 import { recommendationsFor } from '../../config/exposure.ts'
 import { thisHost } from '../../config/host.ts'
-import { openNodeId } from '../../boot-identity.ts'
+import { openNodeId } from '../../boot/identity.ts'
 import { agentFlagsOf, loadConfig } from '../../config/load.ts'
 import { schema } from '../../features/features.ts'
 import { isFailure } from '../../base/failure.ts'

@@ -99,7 +99,7 @@ export interface QueriedName {
   readonly label: string
   readonly name: string
   readonly isFound: boolean
-  /** From the name's label. Without one, the agent's default applies. */
+  /** Undefined for `default`. */
   readonly namespace?: string | undefined
 }
 

@@ -54,8 +54,10 @@ export interface Request {
   readonly zone: readonly string[]
   /** The datacenter in the name, unless it is our own. */
   readonly datacenter: string | undefined
-  /** The namespace in the name, if it has one. */
-  readonly namespace?: string | undefined
+  /** The label before `.ns`, if the name has one. */
+  readonly nsLabel?: string | undefined
+  /** That of the label, or else of the agent's default namespace. */
+  readonly directory: Directory
   /** Number of aliases followed so far. */
   readonly depth: number
 }
@@ -120,6 +122,7 @@ export class Lookup {
       domain: '',
       zone: labels,
       datacenter: undefined,
+      directory: this.#directory,
       depth: 0,
     })
     if (this.#isPending) return { answer: undefined, topics: this.#topics }
@@ -130,13 +133,13 @@ export class Lookup {
   }
 
   /** Aliases and other datacenters do not count. */
-  #noteSought({ depth, datacenter }: Pick<Request, 'depth' | 'datacenter'>, sought: QueriedName): void {
-    if (depth === 0 && datacenter === undefined) this.#sought = sought
+  #noteSought({ depth, datacenter, directory }: Request, sought: QueriedName): void {
+    if (depth === 0 && datacenter === undefined) this.#sought = { ...sought, namespace: directory.namespace }
   }
 
   /** The namespace for the names that an answer points to. Undefined if neither the query nor the agent has one. */
-  #labelFor({ namespace }: Request): string | undefined {
-    return namespace ?? this.#directory.home
+  #labelFor({ nsLabel, directory }: Request): string | undefined {
+    return nsLabel ?? directory.namespace
   }
 
   #read<T>(query: Query<T | Pending>): T | undefined {
@@ -153,9 +156,10 @@ export class Lookup {
       domain = this.#settings.domain,
       zone,
       datacenter,
-      namespace,
+      nsLabel,
     } = subjectOf(question.labels, this.#place)
-    const asked = { ...question, datacenter, namespace, domain, zone }
+    const directory = (nsLabel !== undefined && this.#directory.forLabel?.(nsLabel)) || this.#directory
+    const asked = { ...question, datacenter, nsLabel, directory, domain, zone }
     if (subject.kind === 'foreign') return foreignAnswer
     if (subject.kind === 'reverse') return this.#reverse(subject.address, asked)
     if (subject.kind === 'net') {
@@ -168,7 +172,7 @@ export class Lookup {
     if (subject.kind === 'domain') return this.#domain(asked)
     if (subject.kind === 'address') return this.#literal(subject.ip, asked)
     if (subject.kind === 'node') {
-      const found = this.#read(this.#directory.node(subject.node, asked.datacenter, asked.namespace))
+      const found = this.#read(asked.directory.node(subject.node, asked.datacenter))
       return found ? this.#node(found.node, asked) : this.#nothing(asked, rcode.noSuchName)
     }
     if (subject.kind === 'declared') return this.#declared(subject.declaration, subject.name, asked)
@@ -189,11 +193,9 @@ export class Lookup {
   }
 
   #declared(declaration: DeclaredName, name: string, asked: Request, tag = ''): Answer {
-    const { datacenter, namespace } = asked
+    const { datacenter, directory } = asked
     const { serviceTtl: ttls, nodeTtl } = this.#settings
-    const found = this.#read(
-      this.#directory.declared(declaration, name, { datacenter, namespace, caller: this.#caller }),
-    )
+    const found = this.#read(directory.declared(declaration, name, { datacenter, caller: this.#caller }))
     if (found?.localAddress !== undefined) {
       const addresses = datacenter === undefined && found.localAddress !== '' ? [found.localAddress] : []
       return this.#addresses(addresses, nodeTtl, asked) ?? this.#nothing(asked, rcode.none)
@@ -207,7 +209,7 @@ export class Lookup {
     const isSelected = (each: Instance): boolean => tag === '' || hasTag(each, (own) => own === tag)
     const evaluate = found?.isLikeService ? evaluatorOf(this.#settings, isSelected) : evaluateChosen
     const usable = all.filter(listedOf(all, evaluate, this.#settings))
-    this.#noteSought(asked, { label: declaration.label, name, isFound: all.length > 0, namespace })
+    this.#noteSought(asked, { label: declaration.label, name, isFound: all.length > 0 })
     if (!found || usable.length === 0) return this.#nothing(asked, rcode.noSuchName)
     const ttl = found.isLikeService ? serviceTtl(ttls, name) : found.ttl
     const origin = { ttl, datacenter: found.datacenter ?? datacenter }
@@ -227,16 +229,13 @@ export class Lookup {
    * Returns healthy instances of the first service that exists, as many as a message can contain. `isAbove` means that
    * the tag is the end of a longer tag with a dot, so names exist below this one.
    */
-  #usable(
-    names: readonly ServiceName[],
-    { datacenter, namespace, type, depth }: Request,
-  ): { usable: readonly Instance[]; isAbove: boolean } {
+  #usable(names: readonly ServiceName[], asked: Request): { usable: readonly Instance[]; isAbove: boolean } {
+    const { datacenter, directory, type, depth } = asked
     for (const { service, tag, port } of names) {
-      const instances = this.#read(this.#directory.instances(service, datacenter, namespace)) ?? []
+      const instances = this.#read(directory.instances(service, datacenter)) ?? []
       const isFound = instances.length > 0
       if (depth > 0) this.#behind += instances.length
-      if (isFound || !this.#sought)
-        this.#noteSought({ depth, datacenter }, { label: 'service', name: service, isFound, namespace })
+      if (isFound || !this.#sought) this.#noteSought(asked, { label: 'service', name: service, isFound })
       if (isFound) {
         const wanted = tag.toLowerCase()
         const tagPort = portInTag(wanted)

@@ -35,8 +35,8 @@ export interface ParsedName {
   readonly domain: string | undefined
   /** The datacenter in the name, unless it is our own. */
   readonly datacenter?: string | undefined
-  /** The namespace in the name, if it has one. */
-  readonly namespace?: string | undefined
+  /** The label before `.ns`, if the name has one. */
+  readonly nsLabel?: string | undefined
   readonly subject: Subject
   /** The labels from the keyword on. A resolver may have only this zone configured, and reject answers about others. */
   readonly zone: readonly string[]
@@ -67,7 +67,7 @@ export function subjectOf(
   if (domain === undefined) return foreign
   const own = labels.slice(0, labels.length - domain.split('.').length)
   if (own.length === 0) return { domain, zone: labels, subject: { kind: 'domain' } }
-  const { namespace, others } = namespaceIn(own, { datacenter, declared })
+  const { nsLabel, others } = namespaceIn(own, { datacenter, declared })
   const { keyword, before, after: rest } = keywordIn(others, declared)
   const isBare = keyword === '' && before.length === 0
   const { port, after } = keyword === 'service' || keyword === '' ? portIn(rest) : { after: rest }
@@ -79,10 +79,10 @@ export function subjectOf(
   const isEverywhere =
     subject.kind === 'address' ||
     (isBare && others.length === 1 && (others[0] === 'dc' || others[0] === 'port'))
-  if (after.length === 0 || isEverywhere) return { domain, zone, subject, namespace }
+  if (after.length === 0 || isEverywhere) return { domain, zone, subject, nsLabel }
   const named = datacenterIn(after)
   if (named === undefined) return { domain, zone, subject: nothing }
-  return { domain, zone, subject, namespace, datacenter: named === datacenter ? undefined : named }
+  return { domain, zone, subject, nsLabel, datacenter: named === datacenter ? undefined : named }
 }
 
 function endsIn(labels: readonly string[], end: readonly string[]): boolean {
@@ -130,7 +130,7 @@ function keywordIn(labels: readonly string[], declared: LocalNames['declared']):
 function namespaceIn(
   labels: readonly string[],
   { datacenter, declared }: Omit<LocalNames, 'domains'>,
-): { readonly namespace?: string; readonly others: readonly string[] } {
+): { readonly nsLabel?: string; readonly others: readonly string[] } {
   let at = labels.length - 1
   while (labels[at] === 'dc' || labels[at] === 'port') at -= 2
   if (labels[at] !== 'ns') return { others: labels }
@@ -144,7 +144,7 @@ function namespaceIn(
   if (followsKeyword && (datacenter === 'ns' || needsKeyword)) return { others: labels }
   const isPlaced = at === 1 || keyword !== '' || before.length > 0
   return isPlaced && namespaceFault(namespace) === undefined
-    ? { namespace, others: labels.toSpliced(at - 1, 2) }
+    ? { nsLabel: namespace, others: labels.toSpliced(at - 1, 2) }
     : { others: labels }
 }
 
@@ -155,7 +155,7 @@ function namespaceIn(
 export function qualified(name: string, namespace: string | undefined, place: LocalNames): string {
   if (namespace === undefined) return name
   const bare = name.replace(/\.$/, '')
-  const { subject, domain = '', namespace: own } = subjectOf(bare.toLowerCase().split('.'), place)
+  const { subject, domain = '', nsLabel: own } = subjectOf(bare.toLowerCase().split('.'), place)
   if (own !== undefined || !['service', 'node', 'declared'].includes(subject.kind)) return name
   return `${bare.slice(0, -domain.length)}${namespace}.ns.${domain}`
 }

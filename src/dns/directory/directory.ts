@@ -33,24 +33,21 @@ export interface Declared extends Omit<DeclaredResult, 'rows' | 'isForeign'> {
 
 export interface Scope {
   readonly datacenter?: string | undefined
-  readonly namespace?: string | undefined
   /** The IP address of the client. Without it, results that depend on the caller are not sorted. */
   readonly caller?: string | undefined
 }
 
 /**
- * The registry as DNS sees it. Returned values are immutable. Without a
- * datacenter, queries refer to the local one, and without a namespace to `home`.
+ * One namespace of the registry as DNS sees it. Returned values are immutable. Without a
+ * datacenter, queries refer to the local one.
  */
 export interface Directory {
-  /** The agent's default namespace, unless that is `default`. */
-  readonly home?: string | undefined
-  instances(service: string, datacenter?: string, namespace?: string): Query<readonly Instance[] | Pending>
-  node(
-    name: string,
-    datacenter?: string,
-    namespace?: string,
-  ): Query<{ readonly node: Node } | undefined | Pending>
+  /** Undefined for `default`. */
+  readonly namespace?: string | undefined
+  /** The directory for names with the label `NAME.ns`. This one answers those without. */
+  forLabel?(namespace: string): Directory
+  instances(service: string, datacenter?: string): Query<readonly Instance[] | Pending>
+  node(name: string, datacenter?: string): Query<{ readonly node: Node } | undefined | Pending>
   /**
    * The names of datacenters, in lower case. Any server lists the `seen` ones. Only the `complete` list shows that a datacenter does not
    * exist, but it needs a server with the cluster state.

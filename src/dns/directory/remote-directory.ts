@@ -81,7 +81,8 @@ export class RemoteDirectory implements Directory {
   declared(
     declaration: DeclaredName,
     name: string,
-    { datacenter, namespace, caller }: Scope,
+    { datacenter, caller }: Scope,
+    namespace?: string,
   ): Query<Declared | undefined | Pending> {
     const read = (json: unknown): Declared | undefined => {
       if (json === undefined) return undefined

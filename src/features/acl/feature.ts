@@ -5,6 +5,7 @@ import { aclSettings } from './settings.ts'
 
 export const acl: Feature = {
   name: 'acl',
+  namespaces: 'shared',
   settings: aclSettings,
   routes: [...aclRoutes, ...aclAgentRoutes],
   tables: () => import('./tables.ts'),

@@ -4,6 +4,7 @@ import { catalogMetricsSettings } from './settings.ts'
 
 export const catalogMetrics: Feature = {
   name: 'catalog-metrics',
+  namespaces: 'shared',
   settings: catalogMetricsSettings,
   server: () => import('./server.ts'),
 }

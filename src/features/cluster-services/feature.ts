@@ -6,7 +6,7 @@ import { clusterServicesSettings } from './settings.ts'
 
 export const clusterServices: Feature = {
   name: 'cluster-services',
-  isNamespaced: true,
+  namespaces: 'each',
   settings: clusterServicesSettings,
   metrics: clusterServicesMetrics,
   routes: [...ownerRoutes, ...proberRoutes],

@@ -5,6 +5,7 @@ import { consumerSettings } from './settings.ts'
 
 export const consumers: Feature = {
   name: 'consumers',
+  namespaces: 'shared',
   settings: consumerSettings,
   routes: consumerRoutes,
 }

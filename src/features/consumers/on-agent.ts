@@ -76,14 +76,14 @@ export function openConsumers({ config, tools: { clock, log } }: AgentBasics): A
     },
     start(given) {
       ports = given
-      const { pool, catalog, memberships } = given
+      const { pool, catalog, locals } = given
       return stopAll([
         pool.onQuery(gossipQueryName, ({ payload }) => report(inDefault, payload, catalog).then(answer)),
         pool.onQuery(namespacedQueryName, async ({ payload }) => {
           const [name, question] = splitNamespace(payload)
           const recorder = others.get(name)
           return answer(
-            recorder ? await report(recorder, question, asOwnNode(memberships.catalogIn(name))) : 'complete',
+            recorder ? await report(recorder, question, asOwnNode(locals.catalogIn(name))) : 'complete',
           )
         }),
       ])

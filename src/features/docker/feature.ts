@@ -9,6 +9,7 @@ import { dockerSettings } from './settings.ts'
 
 export const docker: Feature = {
   name: 'docker',
+  namespaces: 'shared',
   settings: dockerSettings,
   metrics: dockerMetrics,
   open: (agent) =>
@@ -29,9 +30,9 @@ function removeLeftovers({ config, tools }: AgentBasics): FeatureOnAgent {
     }
   }
   return {
-    start({ local, memberships }) {
+    start({ local, locals }) {
       removeIn(undefined, local)
-      for (const name of memberships.names()) removeIn(name, memberships.get(name))
+      for (const name of locals.names()) removeIn(name, locals.get(name))
       return () => {}
     },
   }

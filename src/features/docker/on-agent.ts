@@ -35,7 +35,7 @@ export function openDocker(
     return siteOf({ ...settingsOf(config, dockerSettings), nodeName, advertiseHost }, agentNetworks)
   }
 
-  function start({ memberships, tokens }: Pick<AgentPorts, 'memberships' | 'tokens'>): Stop {
+  function start({ locals, tokens }: Pick<AgentPorts, 'locals' | 'tokens'>): Stop {
     const token = (): string =>
       settingsOf(config, dockerSettings).token?.reveal() ??
       tokens?.get('config_file_service_registration') ??
@@ -45,7 +45,7 @@ export function openDocker(
       const isDefined = (id: string): boolean => definedIds.has(`${name} ${id}`)
       return new Reconciler({ local, clock, log, token, isDefined }, site())
     }
-    const services = (reconcilers = new Reconcilers({ memberships, open, log }))
+    const services = (reconcilers = new Reconcilers({ locals, open, log }))
     const onListed = (all: readonly (readonly Network[])[]): void => {
       condition = undefined
       const isOwn = ({ addresses }: Network): boolean => addresses.includes(config.advertiseHost)

@@ -3,13 +3,13 @@ import type { Logger } from '../../base/logger.ts'
 import type { Ending } from '../../base/rules/ending.ts'
 import { defaultNamespace, namespaceFault } from '../../base/rules/namespace.ts'
 import { stopAll, type Stop } from '../../base/stop.ts'
-import type { Memberships } from '../../namespaces/agent/memberships.ts'
+import type { LocalNamespaces } from '../../namespaces/agent/local-namespaces.ts'
 import type { LocalAgent } from '../../ports/local-services.ts'
 import type { Container } from './container.ts'
 import type { Reconciler } from './reconciler.ts'
 
 interface Parts {
-  readonly memberships: Pick<Memberships, 'home' | 'names' | 'get' | 'join' | 'joins' | 'claim'>
+  readonly locals: Pick<LocalNamespaces, 'agentDefault' | 'names' | 'get' | 'open' | 'opened' | 'claim'>
   readonly open: (namespace: string, local: LocalAgent) => Reconciler
   readonly log: Logger
 }
@@ -22,17 +22,17 @@ export class Reconcilers {
 
   constructor(parts: Parts) {
     this.#parts = parts
-    const { memberships } = parts
-    for (const name of [defaultNamespace, ...memberships.names()]) this.#add(name, memberships.get(name))
+    const { locals } = parts
+    for (const name of [defaultNamespace, ...locals.names()]) this.#add(name, locals.get(name))
     this.#unsubscribe = stopAll([
-      memberships.joins.add((name, local) => this.#add(name, local)),
-      memberships.claim((name) => this.#containers.values().some((each) => this.#namespaceOf(each) === name)),
+      locals.opened.add((name, local) => this.#add(name, local)),
+      locals.claim((name) => this.#containers.values().some((each) => this.#namespaceOf(each) === name)),
     ])
   }
 
   all(): readonly Reconciler[] {
     for (const [name, reconciler] of this.#byName) {
-      if (this.#parts.memberships.get(name)) continue
+      if (this.#parts.locals.get(name)) continue
       reconciler.stop()
       this.#byName.delete(name)
     }
@@ -83,18 +83,18 @@ export class Reconcilers {
   #namespaceOf({ namespace }: Container): string {
     return namespace !== undefined && namespaceFault(namespace) === undefined
       ? namespace
-      : this.#parts.memberships.home
+      : this.#parts.locals.agentDefault
   }
 
   #reconcilerOf(container: Container): Reconciler | undefined {
     const name = this.#namespaceOf(container)
-    return this.#parts.memberships.get(name) && this.#byName.get(name)
+    return this.#parts.locals.get(name) && this.#byName.get(name)
   }
 
   #join(container: Container): Promise<unknown> {
-    const { memberships, log } = this.#parts
+    const { locals, log } = this.#parts
     const namespace = this.#namespaceOf(container)
-    return memberships.join(namespace).catch((error: unknown) =>
+    return locals.open(namespace).catch((error: unknown) =>
       log.error('cannot register a container in its namespace', {
         container: container.name,
         namespace,

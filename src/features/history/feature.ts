@@ -5,7 +5,7 @@ import { historySettings } from './settings.ts'
 
 export const history: Feature = {
   name: 'history',
-  isNamespaced: true,
+  namespaces: 'each',
   settings: historySettings,
   routes: historyRoutes,
   tables: () => import('./tables.ts'),

@@ -6,7 +6,7 @@ import { kubernetesSettings } from './settings.ts'
 
 export const kubernetes: Feature = {
   name: 'kubernetes',
-  isNamespaced: true,
+  namespaces: 'each',
   settings: kubernetesSettings,
   metrics: kubernetesMetrics,
   open(agent) {

@@ -30,14 +30,14 @@ export function openKubernetes(agent: AgentBasics): FeatureOnAgent {
       pool = ports.pool
       return () => {}
     },
-    async serve({ apiAtHome: api }) {
-      const { datacenter, defaultNamespace: home } = agent.config
+    async serve({ apiInAgentDefault: api }) {
+      const { datacenter, defaultNamespace: agentDefault } = agent.config
       sync = startSync(settings, {
         ...agent,
         api: withToken(api, () => token?.reveal() ?? ''),
         agent: agent.config.nodeName,
         // It marks the exported Services, which the sync of another namespace must leave alone.
-        datacenter: home === defaultNamespace ? datacenter : `${datacenter}/${home}`,
+        datacenter: agentDefault === defaultNamespace ? datacenter : `${datacenter}/${agentDefault}`,
         isAway: (name) =>
           pool?.members().some((each) => each.name === name && each.status !== 'alive') ?? false,
         world: realEnvironment(),

@@ -4,7 +4,7 @@ import type { Feature } from '../feature.ts'
 
 export const namespaces: Feature = {
   name: 'namespaces',
-  isNamespaced: true,
+  namespaces: 'each',
   routes: namespaceRoutes,
   tables: () => import('../../state/namespaces/table.ts'),
   server: () => import('./server.ts'),

@@ -6,7 +6,7 @@ import { overrideSettings } from './settings.ts'
 
 export const overrides: Feature = {
   name: 'overrides',
-  isNamespaced: true,
+  namespaces: 'each',
   settings: overrideSettings,
   metrics: overrideMetrics,
   routes: overrideRoutes,

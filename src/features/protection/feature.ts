@@ -4,7 +4,7 @@ import { protectionMetrics } from './metrics.ts'
 
 export const protection: Feature = {
   name: 'protection',
-  isNamespaced: true,
+  namespaces: 'each',
   metrics: protectionMetrics,
   tables: () => import('./tables.ts'),
   server: () => import('./server.ts'),

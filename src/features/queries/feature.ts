@@ -6,7 +6,7 @@ import { queryRoutes } from './routes.ts'
 
 export const queries: Feature = {
   name: 'queries',
-  isNamespaced: true,
+  namespaces: 'each',
   metrics: queryMetrics,
   routes: queryRoutes,
   dnsNames: [queryName],

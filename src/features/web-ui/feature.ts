@@ -4,7 +4,7 @@ import { webUiRoutes } from './routes.ts'
 
 export const webUi: Feature = {
   name: 'web-ui',
-  isNamespaced: true,
+  namespaces: 'each',
   routes: webUiRoutes,
   tables: () => import('./tables.ts'),
   server: () => import('./server.ts'),

@@ -10,13 +10,13 @@ import { replaceFile } from '../../base/files/replace-file.ts'
 import type { Logger } from '../../base/logger.ts'
 import { defaultNamespace } from '../../base/rules/namespace.ts'
 import { list, object, text } from '../../records/decode.ts'
-import type { Memberships } from './memberships.ts'
+import type { LocalNamespaces } from './local-namespaces.ts'
 
 const readSaved = object({ Default: text, Left: list(object({ Namespace: text, ID: text })) })
 type Saved = ReturnType<typeof readSaved>
 
 interface Parts {
-  readonly memberships: Pick<Memberships, 'get' | 'home'>
+  readonly locals: Pick<LocalNamespaces, 'get' | 'agentDefault'>
   /** Undefined if the agent saves nothing. */
   readonly file: string | undefined
   readonly log: Logger
@@ -34,11 +34,11 @@ export class FormerDefault {
   }
 
   async load(): Promise<void> {
-    const { memberships } = this.#parts
+    const { locals } = this.#parts
     const { Default, Left } = await this.#read()
-    this.#left = Left.filter(({ Namespace }) => Namespace !== memberships.home)
-    if (Default === memberships.home) return
-    const ids = [...(memberships.get(Default)?.services().keys() ?? [])]
+    this.#left = Left.filter(({ Namespace }) => Namespace !== locals.agentDefault)
+    if (Default === locals.agentDefault) return
+    const ids = [...(locals.get(Default)?.services().keys() ?? [])]
     this.#left = [...this.#left, ...ids.map((ID) => ({ Namespace: Default, ID }))]
     await this.#save()
   }
@@ -48,14 +48,14 @@ export class FormerDefault {
     if (left.length === 0) return []
     const names = left.slice(0, namesMax).map(({ Namespace, ID }) => `${JSON.stringify(ID)} in ${Namespace}`)
     const more = left.length > namesMax ? ` and ${left.length - namesMax} more` : ''
-    const message = `default_namespace is now ${this.#parts.memberships.home}, but earlier registrations still get traffic: ${names.join(', ')}${more}; run 'proconsul services deregister -namespace=OLD -id=ID' here`
+    const message = `default_namespace is now ${this.#parts.locals.agentDefault}, but earlier registrations still get traffic: ${names.join(', ')}${more}; run 'proconsul services deregister -namespace=OLD -id=ID' here`
     return [{ code: 'namespace-changed', message }]
   }
 
   /** For the 404 to a heartbeat. Empty unless the check belongs to such a registration. */
   hintFor(checkId: string): string {
     const found = this.#current().find(({ Namespace, ID }) =>
-      this.#parts.memberships
+      this.#parts.locals
         .get(Namespace)
         ?.checksForUpdate(checkId)
         .some(({ serviceId }) => serviceId === ID),
@@ -68,29 +68,32 @@ export class FormerDefault {
   #current(): Saved['Left'] {
     const before = this.#left
     this.#left = before.filter(({ Namespace, ID }) =>
-      this.#parts.memberships.get(Namespace)?.registrations.isSaved(ID),
+      this.#parts.locals.get(Namespace)?.registrations.isSaved(ID),
     )
     if (this.#left.length < before.length) void this.#save()
     return this.#left
   }
 
   async #read(): Promise<Saved> {
-    const { file, log, memberships } = this.#parts
+    const { file, log, locals } = this.#parts
     if (file === undefined || !existsSync(file)) return { Default: defaultNamespace, Left: [] }
     try {
       return readSaved(JSON.parse(await readFile(file, 'utf8')))
     } catch (error) {
       log.warn('cannot tell whether default_namespace has changed; delete the file', { file, error })
-      return { Default: memberships.home, Left: [] }
+      return { Default: locals.agentDefault, Left: [] }
     }
   }
 
   #save(): Promise<void> {
-    const { file, log, memberships } = this.#parts
+    const { file, log, locals } = this.#parts
     const write = async (): Promise<void> => {
       if (file === undefined) return
       await mkdir(dirname(file), { recursive: true, mode: 0o700 })
-      await replaceFile(file, JSON.stringify({ Default: memberships.home, Left: this.#left } satisfies Saved))
+      await replaceFile(
+        file,
+        JSON.stringify({ Default: locals.agentDefault, Left: this.#left } satisfies Saved),
+      )
     }
     return (this.#saved = this.#saved
       .then(write)

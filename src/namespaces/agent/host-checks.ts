@@ -1,4 +1,7 @@
-/** The checks of the whole host run once, in `default`. The sync of each other namespace publishes them too. */
+/**
+ * The checks of the whole host run once, in `default`. The sync of each other namespace publishes them too,
+ * or a host with a full disk would keep its traffic there.
+ */
 import type { LocalServices } from '../../agent/local/local-services.ts'
 import { stopAll, type Stop } from '../../base/stop.ts'
 import type { CheckData } from '../../state/records.ts'

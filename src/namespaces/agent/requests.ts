@@ -11,11 +11,11 @@ import type { ClassifiedHandler, ClassifiedRequest, Layer } from '../../ports/ro
 import type { Tools } from '../../ports/tools.ts'
 import { selectNamespace } from '../api/select.ts'
 import { untilDeleted } from '../api/until-deleted.ts'
-import { isUnknownNamespace, type Existence } from './existence.ts'
+import { isUnknownNamespace, type NamespaceProbe } from './probe.ts'
 import { isOtherNamespace } from './folders.ts'
 import type { FormerDefault } from './former-default.ts'
-import { createSession } from './joining.ts'
-import type { Memberships } from './memberships.ts'
+import { createSession } from './first-use.ts'
+import type { LocalNamespaces } from './local-namespaces.ts'
 import type { View, Views } from './views.ts'
 
 interface Content {
@@ -26,8 +26,8 @@ interface Parts {
   readonly config: Pick<AgentConfig, 'server' | 'nodeName' | 'datacenter'>
   readonly tools: Pick<Tools, 'clock' | 'log'>
   readonly views: Pick<Views<Content>, 'size' | 'get' | 'confirm' | 'ofRegistrations'>
-  readonly memberships: Memberships
-  readonly existence: Existence
+  readonly locals: LocalNamespaces
+  readonly probe: NamespaceProbe
   readonly formerDefault: FormerDefault
   /** Reaches the servers without a view. */
   readonly uncached: ClassifiedHandler
@@ -51,10 +51,10 @@ export class NamespaceRequests {
   }
 
   readonly select: Layer = (inDefault) => {
-    const { memberships } = this.#parts
+    const { locals } = this.#parts
     const selected = selectNamespace(
       {
-        home: memberships.home,
+        agentDefault: locals.agentDefault,
         mayExist: (name) => this.#mayExist(name),
         handle: (name, request) =>
           this.#isForHostCheck(name, request)
@@ -70,13 +70,13 @@ export class NamespaceRequests {
   }
 
   async #handle(name: string, request: ClassifiedRequest): Promise<ApiReply> {
-    const { config, tools, views, memberships, uncached } = this.#parts
+    const { config, tools, views, locals, uncached } = this.#parts
     const { answeredBy, isWrite, needsOwnNode } = request.route
     const isLocal = answeredBy === 'this-agent'
     let view: View<Content> | ApiReply | undefined = isLocal
       ? await this.#forAgentRoute(name, request)
       : views.get(name)
-    // Each datacenter has its own namespaces.
+    // Another datacenter may have a namespace that ours lacks, so our servers must not be asked about it.
     const isRemote = (): boolean => !isLocal && elsewhere(request, config.datacenter) !== undefined
     if (!view && isRemote()) return uncached(request)
     view ??= await views.confirm(name)
@@ -85,27 +85,29 @@ export class NamespaceRequests {
       await this.#awaitClusterServices(name, request)
       if (view.lifetime.cancelled) return this.#handle(name, request)
     }
-    // Without the store, a server cannot tell a cluster service from one of its own.
+    // Without the store, a server would keep a cluster service as its own, and take it along when it fails.
     if (config.server && !view.registry && isRegistration(request)) return replyOf(failure('raft.no-leader'))
     const { handler } = view.content ?? (await view.opened)
     if (needsOwnNode && !isRemote())
       return createSession(
-        { join: () => memberships.join(name), nodeName: config.nodeName, clock: tools.clock },
+        { open: () => locals.open(name), nodeName: config.nodeName, clock: tools.clock },
         handler,
         request,
       )
     const reply = await untilDeleted(view.lifetime, handler, request)
+    // The namespace was deleted or replaced meanwhile, so a read has seen data that no longer counts.
     return view.lifetime.cancelled && !isWrite ? this.#handle(name, request) : reply
   }
 
   async #forAgentRoute(name: string, request: ClassifiedRequest): Promise<View<Content> | undefined> {
-    const { views, memberships } = this.#parts
-    const local = memberships.get(name)
+    const { views, locals } = this.#parts
+    const local = locals.get(name)
     const hasRegistrations =
       local !== undefined && local.services().size + local.registrations.checks.shown.size > 0
     if (!isRegistration(request))
       return views.get(name) ?? (hasRegistrations ? views.ofRegistrations(name) : undefined)
-    // Nobody tells a client agent of a deletion unless it has joined.
+    // The leader announces a deletion only to the namespace's nodes. An agent that has merely read there still
+    // has its view, and would accept a service that is never published.
     const view = views.get(name)
     if (view && !view.registry && !local) await this.#probe(name)
     return views.get(name)
@@ -116,9 +118,9 @@ export class NamespaceRequests {
    * answer their heartbeats with 404. So it waits as it does in `default`, unless its own service is meant.
    */
   async #awaitClusterServices(name: string, request: ClassifiedRequest): Promise<void> {
-    const { views, memberships, clusterServicesIn: root } = this.#parts
+    const { views, locals, clusterServicesIn: root } = this.#parts
     const isDeleted = views.get(name) === undefined
-    if (!root || isDeleted || isRegistered(memberships.get(name), nameInPath(request))) return
+    if (!root || isDeleted || isRegistered(locals.get(name), nameInPath(request))) return
     await root.readBarrier('default')
     if (!root.isCaughtUp()) throw failure('raft.no-leader')
   }
@@ -136,21 +138,24 @@ export class NamespaceRequests {
     return isUnanswered ? views.size > 0 : reply.status === 200
   }
 
-  /** Such a check runs in `default`, and only a caller with the right there may change it. */
+  /**
+   * The host's checks run in `default`, but a script on a dev host sends its heartbeats without a name. Those
+   * must arrive. One that names another namespace must not, or beta could fail the host's services in prod.
+   */
   #isForHostCheck(name: string, request: ClassifiedRequest): boolean {
     if (!request.route.updatesCheck) return false
-    const { memberships } = this.#parts
+    const { locals } = this.#parts
     const id = nameInPath(request)
-    const isOwn = (memberships.get(name)?.checksForUpdate(id).length ?? 0) > 0
+    const isOwn = (locals.get(name)?.checksForUpdate(id).length ?? 0) > 0
     return (
-      name === memberships.home &&
+      name === locals.agentDefault &&
       !isOwn &&
-      memberships.host.local.registrations.hostChecks().some((check) => check.id === id)
+      locals.host.local.registrations.hostChecks().some((check) => check.id === id)
     )
   }
 
   #probe(name: string): Promise<ApiReply | undefined> {
-    return withTimeout(this.#parts.tools.clock, optionalProbeMs, this.#parts.existence.probe(name))
+    return withTimeout(this.#parts.tools.clock, optionalProbeMs, this.#parts.probe.check(name))
   }
 
   #withHint(request: ClassifiedRequest, reply: ApiReply): ApiReply {

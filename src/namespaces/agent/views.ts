@@ -1,13 +1,14 @@
 /**
  * A *view* is what an agent needs to answer in one namespace: its request layers, and on a client agent its
  * cache. The first request opens it, and it is discarded when the namespace is gone. Registrations are kept
- * apart, in `memberships.ts`, because they outlive that.
+ * apart, in `local-namespaces.ts`, because they outlive that.
  */
 import { rm } from 'node:fs/promises'
 import { Listeners } from '../../base/listeners.ts'
 import { Cancellation } from '../../base/cancellation.ts'
 import type { Condition } from '../../base/condition.ts'
 import { failure } from '../../base/failure.ts'
+import { invariant } from '../../base/invariant.ts'
 import { namespacesMax, shareAmong } from '../../base/rules/namespace.ts'
 import { stopAll, type Stop } from '../../base/stop.ts'
 import type { AgentConfig } from '../../config/config.ts'
@@ -16,21 +17,22 @@ import type { Registry } from '../../ports/registry.ts'
 import { replyOf, type ApiReply } from '../../ports/request.ts'
 import type { Tools } from '../../ports/tools.ts'
 import type { OpenScope, Scope } from '../scope.ts'
-import type { Existence } from './existence.ts'
+import type { NamespaceProbe } from './probe.ts'
 import { pathIn, savedNamespaces } from './folders.ts'
-import type { Memberships } from './memberships.ts'
+import type { LocalNamespaces } from './local-namespaces.ts'
 
-interface Parts<Content> {
+interface Parts {
   readonly config: Pick<AgentConfig, 'dataDir'>
   readonly tools: Pick<Tools, 'clock' | 'log'>
-  readonly memberships: Memberships
-  readonly existence: Existence
+  readonly locals: LocalNamespaces
+  readonly probe: NamespaceProbe
   /** Undefined on a client agent. */
   readonly served: Namespaces | undefined
   readonly openScope: OpenScope
-  /** Must not reject. `lifetime` is that of the view. */
-  readonly open: (scope: Scope, lifetime: Cancellation) => Promise<Content>
 }
+
+/** Must not reject. `lifetime` is that of the view. */
+type OpenContent<Content> = (scope: Scope, lifetime: Cancellation) => Promise<Content>
 
 export interface View<Content> {
   readonly scope: Scope
@@ -51,29 +53,31 @@ const shownNamesMax = 5
 export class Views<Content> {
   /** Notified when a view has opened, or was discarded. */
   readonly changes = new Listeners<[name: string]>()
-  readonly #parts: Parts<Content>
+  readonly #parts: Parts
   readonly #byName = new Map<string, View<Content>>()
   /** Namespaces that are gone, but that the agent's configuration or registrations still name. */
   readonly #missing = new Set<string>()
   /** Resolves when the files of all discarded views are removed. */
   #discarded: Promise<unknown> = Promise.resolve()
+  #open: OpenContent<Content> | undefined
   #unsubscribe: Stop | undefined
   #cancelReview: Stop | undefined
   #reviews = 0
 
-  constructor(parts: Parts<Content>) {
+  constructor(parts: Parts) {
     this.#parts = parts
   }
 
-  /** Opens the views of joined and saved namespaces, which therefore work without servers. */
-  async start(): Promise<void> {
-    const { config, memberships, existence, served } = this.#parts
+  /** Opens the views of the namespaces with local services or a saved cache, which therefore work without servers. */
+  async start(open: OpenContent<Content>): Promise<void> {
+    this.#open = open
+    const { config, locals, probe, served } = this.#parts
     this.#unsubscribe = stopAll([
-      existence.news.add((name, exists) => (exists ? this.#found(name) : this.#lost(name))),
-      memberships.joins.add((name) => this.#viewOf(name)),
+      probe.results.add((name, exists) => (exists ? this.#found(name) : this.#lost(name))),
+      locals.opened.add((name) => this.#viewOf(name)),
       served?.onChange(() => this.#followServer(served)),
     ])
-    for (const name of [...memberships.names(), ...savedNamespaces(config)]) await this.#viewOf(name).opened
+    for (const name of [...locals.names(), ...savedNamespaces(config)]) await this.#viewOf(name).opened
   }
 
   async stop(): Promise<void> {
@@ -113,21 +117,22 @@ export class Views<Content> {
 
   /** Asks a server, and returns its reply unless the namespace exists. An unknown name allocates nothing. */
   async confirm(name: string): Promise<View<Content> | ApiReply> {
-    const reply = await this.#parts.existence.probe(name)
+    const reply = await this.#parts.probe.check(name)
     if (!this.#isRunning) return replyOf(failure('agent.stopping'))
     return reply.status === 200 ? this.#viewOf(name) : reply
   }
 
-  /** Whether a sync gets no response. One in a missing namespace always fails, although the link works. */
+  /**
+   * Whether a sync gets no response. One in a missing namespace always fails, although the link works. If that
+   * counted, deleting dev would make the agent announce that its results in prod are outdated.
+   */
   isCutOff(): boolean {
-    const { memberships } = this.#parts
-    return memberships
-      .names()
-      .some((name) => !this.#missing.has(name) && memberships.get(name)?.catalogSync.isCutOff())
+    const { locals } = this.#parts
+    return locals.names().some((name) => !this.#missing.has(name) && locals.get(name)?.catalogSync.isCutOff())
   }
 
   conditions(): readonly Condition[] {
-    const names = [...this.#missing].filter((name) => this.#parts.memberships.isInUse(name))
+    const names = [...this.#missing].filter((name) => this.#parts.locals.isInUse(name))
     if (names.length === 0) return []
     const more = names.length > shownNamesMax ? ` and ${names.length - shownNamesMax} more` : ''
     const message = `this agent uses namespaces that do not exist: ${names.slice(0, shownNamesMax).join(', ')}${more}; its services there are published after 'proconsul namespace create -name=${names[0]}'; deregister those that are obsolete`
@@ -141,8 +146,11 @@ export class Views<Content> {
   #viewOf(name: string): View<Content> {
     const known = this.#byName.get(name)
     if (known) return known
-    const { openScope, open, served, tools } = this.#parts
+    const { openScope, served, tools } = this.#parts
+    const open = this.#open
+    invariant(open, 'views are opened after their start')
     const [scope, lifetime] = [openScope(name), new Cancellation()]
+    // A predecessor of this name may still be removing its cache file, and would remove the new one.
     const opened = this.#discarded.then(async () => {
       view.content = await open(scope, lifetime)
       this.changes.notify(name)
@@ -163,21 +171,22 @@ export class Views<Content> {
     this.#missing.delete(name)
     this.#discard(name)
     this.#viewOf(name)
-    void this.#parts.memberships.get(name)?.syncAll()
+    void this.#parts.locals.get(name)?.syncAll()
   }
 
   #lost(name: string): void {
-    const { config, memberships, tools } = this.#parts
-    const isInUse = memberships.isInUse(name)
+    const { config, locals, tools } = this.#parts
+    const isInUse = locals.isInUse(name)
     if (!this.#byName.has(name) || (isInUse && this.#missing.has(name))) return
     this.#discard(name)
+    // The deletion may be a mistake. The cache goes, but programs must still reach their registrations.
     if (isInUse) {
       this.#missing.add(name)
       return void this.#viewOf(name)
     }
     this.#missing.delete(name)
     const [closed, folder] = [this.#discarded, pathIn(config, name)]
-    this.#discarded = memberships.leave(name, async () => {
+    this.#discarded = locals.close(name, async () => {
       await closed
       if (folder === undefined) return
       await rm(folder, { recursive: true, force: true }).catch((error: unknown) =>
@@ -206,9 +215,9 @@ export class Views<Content> {
   }
 
   #review(): void {
-    const { tools, existence } = this.#parts
+    const { tools, probe } = this.#parts
     const due = ++this.#reviews % fullReviewEvery === 0 ? this.#byName.keys() : this.#missing
-    for (const name of due) void existence.probe(name)
+    for (const name of due) void probe.check(name)
     this.#cancelReview = this.#byName.size > 0 ? tools.clock.after(reviewMs, () => this.#review()) : undefined
   }
 }

@@ -80,11 +80,11 @@ export async function readNamespace(context: NamespaceContext, call: Call): Prom
   const headers = await waitFor(context, call, context.registry.state.table(namespaceTable).get(name))
   if (!rights.hasRightIn(name)) rights.require('operator', 'read')
   const record = recordOf(context, name)
-  return record ? jsonReply(shown(context, call, record), 200, headers) : notFound(name, headers)
+  return record ? jsonReply(shown(context, call, record), 200, headers) : notFoundReply(name, headers)
 }
 
 /** Here the namespace is the resource itself, and Consul's clients expect 404. */
-function notFound(name: string, headers: ApiReply['headers'] = {}): ApiReply {
+function notFoundReply(name: string, headers: ApiReply['headers'] = {}): ApiReply {
   return errorReply(
     failure('api.not-found', { reason: failure('namespace.unknown', { name }).message }),
     headers,
@@ -108,7 +108,7 @@ export async function replayPut(
 ): Promise<ApiReply> {
   if ('refused' in result) throw badRequest(result.refused)
   const record = result.done ? recordOf(context, name) : undefined
-  if (!record) return notFound(name)
+  if (!record) return notFoundReply(name)
   const headers = warningsHeaders(hasOwnStore(record) ? await warningsFor(context, call, record) : [])
   return { ...jsonReply(namespaceJson(record), 200, headers), appliedIndex: position }
 }

@@ -9,19 +9,22 @@ import type { ClassifiedRequest, RouteFacts } from '../../ports/route.ts'
 export const isServedInNamespaces = ({ namespaces, pattern }: RouteFacts): boolean =>
   namespaces === 'each' || pattern === ''
 
+export const isSharedRoute = ({ namespaces = 'default-only' }: RouteFacts): boolean =>
+  namespaces !== 'each' && namespaces !== 'default-only'
+
 export function requireValidName(name: string): void {
   const fault = namespaceFault(name)
   if (fault !== undefined) throw badRequest(fault)
 }
 
-export function onlyInDefault({ route }: ClassifiedRequest, name: string): Error {
+export function onlyInDefaultError({ route }: ClassifiedRequest, name: string): Error {
   const reason = `${route.pattern} exists only in the namespace default, but this request is for ${JSON.stringify(name)}; name default with ?ns=default or -namespace=default, or use a separate cluster`
   return failure('namespace.unsupported', { reason })
 }
 
 const drainRemedy = ", or drain a host in one with 'proconsul maint -node=NODE -namespace=NAME'"
 
-export function affectsAll({ method, route }: ClassifiedRequest, name: string): Error {
+export function affectsAllError({ method, route }: ClassifiedRequest, name: string): Error {
   const remedy = route.needsAccessControl
     ? 'leave the namespace out, and grant rights in it with a namespace block in a policy'
     : `leave the namespace out if you mean that${route.answeredBy === 'this-agent' ? drainRemedy : ''}`
@@ -29,7 +32,7 @@ export function affectsAll({ method, route }: ClassifiedRequest, name: string): 
   return failure('namespace.unsupported', { reason })
 }
 
-export function fromNamespace(name: string, reply: ApiReply): ApiReply {
+export function withNamespaceHeader(name: string, reply: ApiReply): ApiReply {
   return reply.headers[namespaceHeader]
     ? reply
     : { ...reply, headers: { ...reply.headers, [namespaceHeader]: name } }

@@ -1,17 +1,34 @@
 /**
- * Decides which namespace a request means. That follows from the request and the agent's configuration alone,
- * so it is the same during an outage. The first agent decides once, before any cache.
+ * Decides which namespace a request means.
+ *
+ * Only the request and the agent's configuration count. If the token did, a program would change its
+ * environment whenever no server could resolve that token. The first agent decides, and removes the names
+ * from the request. Otherwise a server with another `default_namespace` would decide again, and a cache that
+ * ignores headers would give prod's answer to dev. From here on, an undefined `namespace` is `default`.
  */
 import { RegistryError } from '../../base/failure.ts'
 import { defaultNamespace, withNamespacePrefix } from '../../base/rules/namespace.ts'
 import { replyOf, type ApiReply } from '../../ports/request.ts'
 import type { ClassifiedHandler, ClassifiedRequest } from '../../ports/route.ts'
-import { choiceHeader, choicesOutsideBody, explicitChoice, mayChoose, withoutChoices } from './choice.ts'
-import { affectsAll, fromNamespace, isServedInNamespaces, onlyInDefault, requireValidName } from './rules.ts'
+import {
+  consulNamespaceHeader,
+  namesOutsideBody,
+  namedNamespace,
+  mayNameNamespace,
+  withoutNames,
+} from './named.ts'
+import {
+  affectsAllError,
+  withNamespaceHeader,
+  isServedInNamespaces,
+  isSharedRoute,
+  onlyInDefaultError,
+  requireValidName,
+} from './rules.ts'
 
 export interface SelectionParts {
   /** The agent's `default_namespace`. */
-  readonly home: string
+  readonly agentDefault: string
   /** Handles a request outside `default`. */
   readonly handle: (name: string, request: ClassifiedRequest) => Promise<ApiReply>
   readonly mayExist: (name: string) => Promise<boolean>
@@ -19,27 +36,27 @@ export interface SelectionParts {
 
 export function selectNamespace(parts: SelectionParts, inDefault: ClassifiedHandler): ClassifiedHandler {
   return (request) => {
-    if (parts.home === defaultNamespace && !mayChoose(request)) return inDefault(request)
-    const isShared = request.route.namespaces !== undefined && request.route.namespaces !== 'each'
+    if (parts.agentDefault === defaultNamespace && !mayNameNamespace(request)) return inDefault(request)
+    const isShared = isSharedRoute(request.route)
     return (isShared ? handleShared : handleSelected)(parts, inDefault, request)
   }
 }
 
 async function handleSelected(
-  { home, handle }: SelectionParts,
+  { agentDefault, handle }: SelectionParts,
   inDefault: ClassifiedHandler,
   request: ClassifiedRequest,
 ): Promise<ApiReply> {
   try {
-    const { name: chosen, body } = explicitChoice(request, home)
-    const name = chosen ?? home
+    const { name: chosen, body } = namedNamespace(request, agentDefault)
+    const name = chosen ?? agentDefault
     const rest = body === request.body ? request : { ...request, body }
-    if (name === defaultNamespace) return keepingChoice(chosen, await inDefault(withoutChoices(rest)))
+    if (name === defaultNamespace) return withPrefixInRedirect(chosen, await inDefault(withoutNames(rest)))
     requireValidName(name)
     const reply = isServedInNamespaces(request.route)
-      ? await handle(name, withoutChoices(rest, name))
-      : replyOf(onlyInDefault(request, name))
-    return keepingChoice(chosen, fromNamespace(name, reply))
+      ? await handle(name, withoutNames(rest, name))
+      : replyOf(onlyInDefaultError(request, name))
+    return withPrefixInRedirect(chosen, withNamespaceHeader(name, reply))
   } catch (error) {
     if (error instanceof RegistryError) return replyOf(error)
     throw error
@@ -52,20 +69,20 @@ async function handleShared(
   request: ClassifiedRequest,
 ): Promise<ApiReply> {
   const { namespaces, answeredBy } = request.route
-  const rest = withoutChoices(request)
-  const names = new Set(choicesOutsideBody(request).map(({ name }) => name))
+  const rest = withoutNames(request)
+  const names = new Set(namesOutsideBody(request).map(({ name }) => name))
   names.delete(defaultNamespace)
   const [name] = names
   if (namespaces === 'shared' || name === undefined) return inDefault(rest)
-  if (namespaces === 'unless-named' || names.size > 1) return replyOf(affectsAll(request, name))
+  if (namespaces === 'unless-named' || names.size > 1) return replyOf(affectsAllError(request, name))
   // The server that handles it knows best, and may be in another datacenter. An older one ignores the header.
   if (answeredBy !== 'this-agent')
-    return inDefault({ ...rest, headers: { ...rest.headers, [choiceHeader]: name } })
-  return (await mayExist(name)) ? replyOf(affectsAll(request, name)) : inDefault(rest)
+    return inDefault({ ...rest, headers: { ...rest.headers, [consulNamespaceHeader]: name } })
+  return (await mayExist(name)) ? replyOf(affectsAllError(request, name)) : inDefault(rest)
 }
 
-/** The handler has built its redirect from a request without the choice. */
-function keepingChoice(chosen: string | undefined, reply: ApiReply): ApiReply {
+/** The handler never saw the name, so its redirect would lead the caller from dev to the agent's default. */
+function withPrefixInRedirect(chosen: string | undefined, reply: ApiReply): ApiReply {
   if (reply.status !== 307) return reply
   return {
     ...reply,

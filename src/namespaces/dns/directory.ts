@@ -1,75 +1,85 @@
-/** One directory for DNS, made of those of all namespaces. */
+/** A namespace as DNS sees it: its own records, and the names of the cluster's agents and servers. */
 import { failure } from '../../base/failure.ts'
 import { isOfAgent } from '../../base/rules/agent-node.ts'
 import { defaultNamespace } from '../../base/rules/namespace.ts'
 import { stopAll, type Stop } from '../../base/stop.ts'
 import type { DeclaredName } from '../../dns/declared-name.ts'
 import { pending, type Directory, type Scope } from '../../dns/directory/directory.ts'
+import type { RemoteDirectory } from '../../dns/directory/remote-directory.ts'
 import type { Query, Topic } from '../../state/index.ts'
 
 export interface Directories {
-  readonly home: string
   readonly ofDefault: Directory
   /** Undefined unless the agent knows that the namespace exists in this datacenter. */
   of(namespace: string): Directory | undefined
   /** Asks a server about any namespace. In one that does not exist, no name does. */
-  readonly remote: Directory
+  readonly remote: RemoteDirectory
   /** Calls `run` when `of` has another result. */
   onChange(namespace: string, run: () => void): Stop
 }
 
-/** The namespace is only passed to a directory that covers several. */
-type Ask<T> = (directory: Directory, namespace?: string) => Query<T>
+/** Only the remote directory covers several namespaces, and needs the name. */
+type Ask<T> = (
+  directory: Pick<RemoteDirectory, 'instances' | 'node' | 'declared' | 'addressOwner'>,
+  namespace?: string,
+) => Query<T>
 
 export class NamespacedDirectory implements Directory {
-  readonly home: string | undefined
+  readonly namespace: string | undefined
   readonly #all: Directories
+  /** Whether a label has named the namespace, rather than the agent's configuration. */
+  readonly #isFromLabel: boolean
 
-  constructor(all: Directories) {
+  constructor(all: Directories, name: string, { isFromLabel } = { isFromLabel: false }) {
     this.#all = all
-    this.home = all.home === defaultNamespace ? undefined : all.home
+    this.#isFromLabel = isFromLabel
+    this.namespace = name === defaultNamespace ? undefined : name
   }
 
-  instances(service: string, datacenter?: string, namespace?: string): ReturnType<Directory['instances']> {
-    const within = (label: string | undefined): ReturnType<Directory['instances']> =>
-      this.#query({ datacenter, namespace: label }, (directory, name) =>
-        directory.instances(service, datacenter, name),
-      )
-    if (service !== 'consul') return within(namespace)
+  forLabel(name: string): Directory {
+    return new NamespacedDirectory(this.#all, name, { isFromLabel: true })
+  }
+
+  instances(service: string, datacenter?: string): ReturnType<Directory['instances']> {
+    const { namespace } = this
+    const own = (): ReturnType<Directory['instances']> =>
+      this.#query(datacenter, (directory, name) => directory.instances(service, datacenter, name))
+    if (service !== 'consul' || namespace === undefined) return own()
     // Hosts find the servers by this name, even while their default namespace is missing.
-    if (namespace === undefined || namespace === defaultNamespace || datacenter !== undefined)
-      return within(defaultNamespace)
-    // If the namespace exists, asking a server opens its view, and the lookup is repeated.
-    if (!this.#all.of(namespace)) return within(namespace)
-    const servers = within(defaultNamespace)
+    if (!this.#isFromLabel || datacenter !== undefined)
+      return this.#all.ofDefault.instances(service, datacenter)
+    // A mistyped label must not resolve. If the namespace exists, asking a server opens its view, and the
+    // lookup is repeated.
+    if (!this.#all.of(namespace)) return own()
+    const servers = this.#all.ofDefault.instances(service)
     return servers.topics.length > 0
       ? { ...servers, topics: [...servers.topics, `@${namespace} exists `] }
       : servers
   }
 
-  /** Every agent is a node in `default`, and has its name in all namespaces. An external node has not. */
-  node(name: string, datacenter?: string, namespace?: string): ReturnType<Directory['node']> {
-    const ofDefault = (): ReturnType<Directory['node']> => this.#all.ofDefault.node(name, datacenter)
-    const label = namespace ?? this.#all.home
-    if (label === defaultNamespace) return ofDefault()
-    const own = this.#query({ datacenter, namespace: label }, (directory, each) =>
-      directory.node(name, datacenter, each),
-    )
-    const isMissing = datacenter === undefined && !this.#all.of(label)
-    if (own.run().value !== undefined || (isMissing && namespace !== undefined)) return own
-    const shared = ofDefault()
+  /**
+   * An agent has its name in all namespaces, so that `ssh` and the targets of `consul.service` work on a dev
+   * host. An external node of `default` has not, or dev would reach production's database by its node's name.
+   */
+  node(name: string, datacenter?: string): ReturnType<Directory['node']> {
+    const { namespace } = this
+    const own = this.#queryAny(datacenter, (directory, each) => directory.node(name, datacenter, each))
+    if (namespace === undefined) return own
+    const isMissing = datacenter === undefined && !this.#all.of(namespace)
+    if (own.run().value !== undefined || (isMissing && this.#isFromLabel)) return own
+    const shared = this.#all.ofDefault.node(name, datacenter)
     const { value } = shared.run()
     const found = value === pending || (value && isOfAgent(value.node)) ? value : undefined
-    if (!found && isMissing) throw failure('namespace.unknown', { name: label })
+    if (!found && isMissing) throw failure('namespace.unknown', { name: namespace })
     return resultOf([own, shared], found)
   }
 
   addressOwner(address: string): ReturnType<Directory['addressOwner']> {
-    const { ofDefault, home } = this.#all
-    if (home === defaultNamespace) return ofDefault.addressOwner(address)
-    // Most addresses are not ours, and must still reach the recursors.
-    if (!this.#all.of(home)) return resultOf([], undefined)
-    const own = this.#query({}, (directory) => directory.addressOwner(address))
+    const { ofDefault } = this.#all
+    if (this.namespace === undefined) return ofDefault.addressOwner(address)
+    // Most addresses are not ours, and must still reach the recursors while the namespace is missing.
+    if (!this.#all.of(this.namespace)) return resultOf([], undefined)
+    const own = this.#query(undefined, (directory) => directory.addressOwner(address))
     if (own.run().value !== undefined) return own
     const shared = ofDefault.addressOwner(address)
     const { value: owner } = shared.run()
@@ -81,8 +91,8 @@ export class NamespacedDirectory implements Directory {
   }
 
   declared(declaration: DeclaredName, name: string, scope: Scope): ReturnType<Directory['declared']> {
-    return this.#query(scope, (directory, namespace) =>
-      directory.declared(declaration, name, { ...scope, namespace }),
+    return this.#query(scope.datacenter, (directory, namespace) =>
+      directory.declared(declaration, name, scope, namespace),
     )
   }
 
@@ -108,14 +118,19 @@ export class NamespacedDirectory implements Directory {
     return stop
   }
 
-  /** All namespaces have the same topics, so those outside `default` are marked with their directory. */
-  #query<T>({ datacenter, namespace: label }: Scope, ask: Ask<T>): Query<T> {
-    const namespace = label ?? this.#all.home
-    if (namespace === defaultNamespace) return ask(this.#all.ofDefault)
-    const own = datacenter === undefined ? this.#all.of(namespace) : undefined
+  #query<T>(datacenter: string | undefined, ask: Ask<T>): Query<T> {
+    const { namespace } = this
     // That is SERVFAIL. NXDOMAIN would tell every program on the host that all services are gone.
-    if (!own && label === undefined && datacenter === undefined)
+    if (namespace !== undefined && !this.#isFromLabel && datacenter === undefined && !this.#all.of(namespace))
       throw failure('namespace.unknown', { name: namespace })
+    return this.#queryAny(datacenter, ask)
+  }
+
+  /** Also for a missing namespace. All have the same topics, so those outside `default` are marked with their directory. */
+  #queryAny<T>(datacenter: string | undefined, ask: Ask<T>): Query<T> {
+    const { namespace } = this
+    if (namespace === undefined) return ask(this.#all.ofDefault)
+    const own = datacenter === undefined ? this.#all.of(namespace) : undefined
     const query = own ? ask(own) : ask(this.#all.remote, namespace)
     return {
       ...query,

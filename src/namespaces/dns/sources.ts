@@ -8,12 +8,12 @@ import type { Directory } from '../../dns/directory/directory.ts'
 import { RemoteDirectory } from '../../dns/directory/remote-directory.ts'
 import { openSource, type Source, type SourceParts } from '../../dns/source.ts'
 import { replyOf, type ApiHandler, type ApiReply } from '../../ports/request.ts'
-import { isUnknownNamespace } from '../agent/existence.ts'
+import { isUnknownNamespace } from '../agent/probe.ts'
 import type { Views } from '../agent/views.ts'
 import { NamespacedDirectory } from './directory.ts'
 
 interface Parts<Content> {
-  readonly home: string
+  readonly agentDefault: string
   readonly views: Views<Content>
   readonly partsOf: (content: Content) => Pick<SourceParts, 'registry' | 'handler' | 'layer' | 'access'>
   /** Reaches the servers without a view, with the DNS token. */
@@ -29,7 +29,7 @@ export function openSources<Content>(
   initial: DnsConfig,
   forgetAnswers: () => void,
 ): Source {
-  const { home, views, partsOf } = parts
+  const { agentDefault, views, partsOf } = parts
   let config = initial
   let recheckAtMs = 0
   const others = new Map<Content, Source>()
@@ -68,7 +68,7 @@ export function openSources<Content>(
     views.changes.add((name) => name === namespace && run())
   return {
     ...root,
-    directory: new NamespacedDirectory({ home, ofDefault: root.directory, of, remote, onChange }),
+    directory: new NamespacedDirectory({ ofDefault: root.directory, of, remote, onChange }, agentDefault),
     rights: root.rights && {
       get pending() {
         return root.rights?.pending

@@ -35,6 +35,7 @@ export class NamespaceLimit extends StateQuota {
     this.#state = state
   }
 
+  /** Each quota estimates the growth itself: that depends on its own room, and the second may queue the write. */
   override admit<T>(command: Command, propose: () => Promise<T>): Promise<T> {
     return super.admit(command, () => this.#total.admit(command, propose, this.#state))
   }

@@ -40,7 +40,7 @@ export function membersIn(
 }
 
 function shown(member: PoolMember): PoolMember {
-  // A downgraded agent is alive, but no longer runs the checks of its instances here.
+  // A downgraded agent is alive, but no longer runs its checks here. Its dead instances would stay healthy.
   const isUnchecked = (member.status === 'alive' || member.status === 'leaving') && !knowsNamespaces(member)
   const host = asClientAgent(member)
   return isUnchecked ? { ...host, status: 'failed' } : host

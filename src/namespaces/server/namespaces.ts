@@ -19,14 +19,17 @@ import { limitConditions } from './limit.ts'
 import { NamespaceRegistry } from './registry.ts'
 import { notifyHosts, startNamespaceTasks } from './tasks.ts'
 
+export type NamespaceApi = Pick<ServerApi, 'handler' | 'tasks' | 'fromAgents'>
+
 /** `inside` is undefined for `default`. */
-export type OpenApi<Api> = (
+type OpenApi<Api> = (
   registry: Registry,
   namespaces: Namespaces,
   inside?: { readonly scope: Scope; readonly root: Api },
 ) => Promise<Api>
 
-interface Parts<Api> extends RegistryParts {
+interface Parts<Api> {
+  readonly registryParts: RegistryParts
   readonly config: AgentConfig
   readonly openApi: OpenApi<Api>
   readonly openScope: OpenScope
@@ -49,7 +52,7 @@ export interface ServedNamespace<Api> {
 /** Enough for all attempts of a sync request, even with thousands of hosts. */
 const notifyMs = 15_000
 
-export class ServerNamespaces<Api extends ServerApi> implements Namespaces {
+export class ServerNamespaces<Api extends NamespaceApi> implements Namespaces {
   readonly root: ServerRegistry
   readonly #parts: Parts<Api>
   readonly #changes = new Listeners()
@@ -66,7 +69,7 @@ export class ServerNamespaces<Api extends ServerApi> implements Namespaces {
   /** Resolves with the API of `default`, and follows the other stores from then on. */
   async open(shutdown: Shutdown): Promise<Api> {
     const root = await this.#parts.openApi(this.root, this)
-    shutdown.push(this.#parts.stores.changes.add(() => this.#follow(root)))
+    shutdown.push(this.#parts.registryParts.stores.changes.add(() => this.#follow(root)))
     this.#follow(root)
     return root
   }
@@ -113,7 +116,7 @@ export class ServerNamespaces<Api extends ServerApi> implements Namespaces {
 
   #follow(root: Api): void {
     const before = this.#served
-    const current = Array.from(this.#parts.stores.others, ([name, store]) => {
+    const current = Array.from(this.#parts.registryParts.stores.others, ([name, store]) => {
       const known = before.get(name)
       return [name, known?.registry.state === store ? known : this.#serve(store, root)] as const
     })
@@ -132,9 +135,9 @@ export class ServerNamespaces<Api extends ServerApi> implements Namespaces {
   }
 
   #serve(state: NamespaceStore, root: Api): ServedNamespace<Api> {
-    const { config, openScope, openApi, onFatal } = this.#parts
+    const { registryParts, config, openScope, openApi, onFatal } = this.#parts
     const scope = openScope(state.name)
-    const registry = new NamespaceRegistry({ ...this.#parts, state, tools: scope.tools }, config, this.root)
+    const registry = new NamespaceRegistry({ ...registryParts, state, tools: scope.tools }, config, this.root)
     measureState(scope.tools.metrics, state, registry.sessions)
     scope.conditions.add(() => limitConditions(registry.quota))
     const opened = openApi(registry, this, { scope, root }).then((api) => {
@@ -165,7 +168,7 @@ export class ServerNamespaces<Api extends ServerApi> implements Namespaces {
     if (!this.#shared) return
     const end: Stop = stopAll([
       notifyHosts(this.#shared, served),
-      this.#parts.tools.clock.after(notifyMs, () => end()),
+      this.#parts.registryParts.tools.clock.after(notifyMs, () => end()),
       this.#running.onCancel(() => end()),
     ])
   }

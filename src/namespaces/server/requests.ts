@@ -3,26 +3,25 @@ import { untilDeleted } from '../api/until-deleted.ts'
 import { failure } from '../../base/failure.ts'
 import { replyOf, type ApiReply } from '../../ports/request.ts'
 import { needsLeader, type ClassifiedHandler, type ClassifiedRequest } from '../../ports/route.ts'
-import type { ServerApi } from '../../server/server.ts'
-import { choicesOutsideBody } from '../api/choice.ts'
+import { namesOutsideBody } from '../api/named.ts'
 import {
-  affectsAll,
-  fromNamespace,
+  affectsAllError,
+  withNamespaceHeader,
   isServedInNamespaces,
-  onlyInDefault,
+  onlyInDefaultError,
   requireValidName,
 } from '../api/rules.ts'
 import { namespaceGone } from '../../state/namespaces/stores.ts'
-import type { ServedNamespace, ServerNamespaces } from './namespaces.ts'
+import type { NamespaceApi, ServedNamespace, ServerNamespaces } from './namespaces.ts'
 
-type Directory = Pick<ServerNamespaces<ServerApi>, 'get' | 'root'>
+type Directory = Pick<ServerNamespaces<NamespaceApi>, 'get' | 'root'>
 
 export function inItsNamespace(namespaces: Directory, inDefault: ClassifiedHandler): ClassifiedHandler {
   return (request) => {
     const { namespace, route } = request
     if (route.namespaces === 'unless-existing') {
-      const named = choicesOutsideBody(request).find(({ name }) => namespaces.get(name))
-      if (named) return Promise.resolve(replyOf(affectsAll(request, named.name)))
+      const named = namesOutsideBody(request).find(({ name }) => namespaces.get(name))
+      if (named) return Promise.resolve(replyOf(affectsAllError(request, named.name)))
     }
     if (namespace === undefined) return inDefault(request)
     const answered =
@@ -30,17 +29,18 @@ export function inItsNamespace(namespaces: Directory, inDefault: ClassifiedHandl
         ? inDefault({ ...request, namespace: undefined })
         : answer(namespaces, namespace, request)
     return answered.then(
-      (reply) => fromNamespace(namespace, reply),
+      (reply) => withNamespaceHeader(namespace, reply),
       (error: unknown) => replyOf(error),
     )
   }
 }
 
 async function answer(namespaces: Directory, name: string, request: ClassifiedRequest): Promise<ApiReply> {
-  if (!isServedInNamespaces(request.route)) throw onlyInDefault(request, name)
+  if (!isServedInNamespaces(request.route)) throw onlyInDefaultError(request, name)
   if (!namespaces.get(name)) {
     requireValidName(name)
-    // This server may only be behind, even if the caller accepts stale data.
+    // This server may only be behind. Agents discard their cache when they hear that a namespace is gone, so
+    // even a stale read needs the leader's word for that.
     await namespaces.root.readBarrier('default')
   }
   const served = namespaces.get(name)

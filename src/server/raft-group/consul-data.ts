@@ -21,21 +21,23 @@ function findConsulData(dataDir: string): string[] {
  * Throws `agent.cannot-start` instead of forming an empty cluster where an operator expects the data of Consul. If
  * the directory also contains a log of ours, that one is used.
  */
-export function refuseConsulData(dataDir: string, log: Logger): void {
-  const found = findConsulData(dataDir)
-  if (found.length === 0) return
-  const files = found.join(', ')
-  if (existsSync(join(dataDir, 'raft', 'CURRENT'))) {
-    log.warn('the data directory also contains the log of a Consul server, which is ignored', {
-      dataDir,
-      files,
-    })
-    return
-  }
+export function refuseConsulData(dataDir: string): void {
+  const files = findConsulData(dataDir).join(', ')
+  if (files === '' || existsSync(join(dataDir, 'raft', 'CURRENT'))) return
   throw failure('agent.cannot-start', {
     reason:
       `${dataDir} contains the data of a Consul server (${files}), which Proconsul cannot read; nothing in it was changed. ` +
       "To keep the keys, start Consul again, run 'consul kv export > kv.json', start Proconsul with an empty " +
       "-data-dir, then 'proconsul kv import @kv.json'. To start without them, just use another -data-dir",
   })
+}
+
+/** For a directory that `refuseConsulData` has accepted, which runs before the agent has a log. */
+export function warnOfConsulData(dataDir: string, log: Logger): void {
+  const files = findConsulData(dataDir).join(', ')
+  if (files !== '')
+    log.warn('the data directory also contains the log of a Consul server, which is ignored', {
+      dataDir,
+      files,
+    })
 }

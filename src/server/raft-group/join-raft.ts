@@ -18,7 +18,7 @@ import {
 import type { StateStore } from '../../state/index.ts'
 import { stateMachine } from '../machine.ts'
 import type { Agreement } from './agreement/agreement.ts'
-import { refuseConsulData } from './consul-data.ts'
+import { warnOfConsulData } from './consul-data.ts'
 import { saveRecording } from './evidence.ts'
 import { convertWhenPossible } from './log-format.ts'
 import { markLog, refuseLostLog } from './log-marker.ts'
@@ -59,7 +59,7 @@ export async function joinRaft(
   transport.addTo(grpc)
   const { dataDir } = config
   if (dataDir !== undefined) {
-    refuseConsulData(dataDir, log)
+    warnOfConsulData(dataDir, log)
     refuseLostLog({ dataDir, nodeId }, config.bootstrapExpect === 1)
   }
   const folder = dataDir === undefined ? undefined : join(dataDir, 'raft')

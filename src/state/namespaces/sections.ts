@@ -68,25 +68,26 @@ export class SectionReader implements ChunkReader {
   end(): void {
     this.#current.end()
     const [missing] = this.#awaited
-    if (missing !== undefined) throw damaged(`it lacks the content of namespace ${JSON.stringify(missing)}`)
-    if (this.#headLength > 0) throw damaged('there is data after its end')
+    if (missing !== undefined)
+      throw damagedError(`it lacks the content of namespace ${JSON.stringify(missing)}`)
+    if (this.#headLength > 0) throw damagedError('there is data after its end')
   }
 
   #beginIfNamed(): void {
     if (this.#headLength < headBytes) return
     const nameBytes = this.#head.readUInt32BE(1)
-    if (nameBytes > nameBytesMax) throw damaged('the name of a section is too long')
+    if (nameBytes > nameBytesMax) throw damagedError('the name of a section is too long')
     if (this.#headLength < headBytes + nameBytes) return
     const name = this.#head.toString('latin1', headBytes, this.#headLength)
     this.#headLength = 0
     this.#current.end()
     if (!this.#awaited.delete(name) || namespaceFault(name) !== undefined)
-      throw damaged(`it has an unexpected section ${JSON.stringify(name)}`)
+      throw damagedError(`it has an unexpected section ${JSON.stringify(name)}`)
     this.#current = this.#open(name)
   }
 }
 
-const damaged = (reason: string): Error => failure('snapshot.damaged', { reason })
+const damagedError = (reason: string): Error => failure('snapshot.damaged', { reason })
 
 /** Like `readSnapshot`, for all namespaces. The name is undefined for the records of `default`. */
 export function readSections(

@@ -128,7 +128,7 @@ test('an agent that refuses to start says why, and exits with 1', async () => {
 })
 
 test('an edit must match exactly once', async () => {
-  const edit = { file: 'src/boot.ts', find: 'import', replace: '' }
+  const edit = { file: 'src/boot/start.ts', find: 'import', replace: '' }
   await expect(buildBundles(folder, { releases: ['current'], edit })).rejects.toThrow(
     'must contain this once',
   )

@@ -1,6 +1,6 @@
 /** Bundles the command `agent` as a script. Libraries and the modules of Node.js stay outside, behind `require`. */
 import { hash } from 'node:crypto'
-import { mkdirSync, realpathSync, renameSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, realpathSync, renameSync, writeFileSync } from 'node:fs'
 import { dirname, join, relative, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { rolldown, type Plugin } from 'rolldown'
@@ -13,7 +13,7 @@ const entry = '\0agent'
 const exported = {
   agent: 'src/cli/commands/agent.ts',
   CliError: 'src/cli/cli-error.ts',
-  startAgent: 'src/boot.ts',
+  startAgent: 'src/boot/start.ts',
   signalsOf: 'src/cli/signals.ts',
   system: 'src/base/system/system.ts',
 }
@@ -76,7 +76,8 @@ function resolving(root: string): Plugin {
     },
     load(id) {
       if (id !== entry) return undefined
-      return Object.entries(exported)
+      const ofOlderRelease = existsSync(join(root, 'src/boot.ts')) && { startAgent: 'src/boot.ts' }
+      return Object.entries({ ...exported, ...ofOlderRelease })
         .map(([name, file]) => `export { ${name} } from ${JSON.stringify(join(root, file))}`)
         .join('\n')
     },

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { compileFunction } from 'node:vm'
 import type { system } from '../../../src/base/system/system.ts'
-import type { startAgent } from '../../../src/boot.ts'
+import type { startAgent } from '../../../src/boot/start.ts'
 import type { agent } from '../../../src/cli/commands/agent.ts'
 import type { CliError } from '../../../src/cli/cli-error.ts'
 import type { signalsOf } from '../../../src/cli/signals.ts'

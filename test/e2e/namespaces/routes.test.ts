@@ -1,5 +1,6 @@
 /** Every route fails closed: in `dev`, it is declared shared, or is refused, or neither shows nor changes the decoys in `default`. */
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { isSharedRoute } from '../../../src/namespaces/api/rules.ts'
 import { AgentProcess } from '../../support/agent-process.ts'
 import { eventually } from '../../support/eventually.ts'
 import { claimNet } from '../../support/loopback-net.ts'
@@ -88,7 +89,7 @@ test('only routes about the cluster, its agents and its ACLs are shared', () => 
     'agent/(self|version|host|metrics|monitor|leave|reload|maintenance|members|join/|force-leave/|token/)',
     '(internal/)?connect/ca/|agent/connect/(ca/roots|authorize)',
   ]
-  const shared = routes.all.filter(({ namespaces = 'each' }) => namespaces !== 'each')
+  const shared = routes.all.filter(isSharedRoute)
   expect(shared.map(nameOf).filter((name) => !new RegExp(` /v1/(${areas.join('|')})`).test(name))).toEqual([])
 })
 
@@ -97,14 +98,12 @@ test('no other route shows or changes anything of default', async () => {
   for (const { text } of before) expect(text).toMatch(decoy)
   let revealing = 0
   // The second round finds records of the same names in `dev`.
-  for (const route of [...routes.all, ...routes.all].filter(
-    ({ namespaces = 'each' }) => namespaces === 'each',
-  )) {
+  for (const route of [...routes.all, ...routes.all].filter((each) => !isSharedRoute(each))) {
     const { text, code } = await call(route, 'dev')
-    expect(code === 'namespace.unsupported', nameOf(route)).toBe(route.namespaces === undefined)
+    expect(code === 'namespace.unsupported', nameOf(route)).toBe(route.namespaces === 'default-only')
     expect(text, nameOf(route)).not.toMatch(decoy)
     if (route.isWrite) expect(await decoys(), nameOf(route)).toEqual(before)
-    else if (route.namespaces && decoy.test((await call(route, 'default')).text)) revealing++
+    else if (route.namespaces === 'each' && decoy.test((await call(route, 'default')).text)) revealing++
   }
   // The same reads do find the decoys in `default`.
   expect(revealing / 2).toBeGreaterThanOrEqual(30)

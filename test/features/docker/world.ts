@@ -72,21 +72,21 @@ export async function anAgent(
   const address = engineAddress({ DOCKER_HOST: `unix://${engine.socketPath}` })
   const feature = isDisabled ? await docker.open?.(basics) : openDocker(basics, address)
   local.start()
-  const locals = new Map([['default', local]])
-  const memberships = {
-    home: config.defaultNamespace,
-    joins: new Listeners<[string, typeof local]>(),
-    names: () => [...locals.keys()].slice(1),
-    get: (name: string) => locals.get(name),
+  const byName = new Map([['default', local]])
+  const locals = {
+    agentDefault: config.defaultNamespace,
+    opened: new Listeners<[string, typeof local]>(),
+    names: () => [...byName.keys()].slice(1),
+    get: (name: string) => byName.get(name),
     claim: () => () => {},
-    async join(name: string) {
+    async open(name: string) {
       const { agent } = await aWorld()
-      if (locals.has(name)) return
-      locals.set(name, agent)
-      memberships.joins.notify(name, agent)
+      if (byName.has(name)) return
+      byName.set(name, agent)
+      locals.opened.notify(name, agent)
     },
   }
-  const stopFeature = feature?.start?.({ local, memberships, tokens } as unknown as AgentPorts)
+  const stopFeature = feature?.start?.({ local, locals, tokens } as unknown as AgentPorts)
   const stop = async (): Promise<void> => {
     stopFeature?.()
     await local.stop()
@@ -108,7 +108,7 @@ export async function anAgent(
     ids,
     /** As `namespace/ID`. */
     placed: () =>
-      [...locals]
+      [...byName]
         .flatMap(([name, each]) => [...each.services().keys()].map((id) => `${name}/${id}`))
         .toSorted()
         .join(' '),

@@ -63,7 +63,7 @@ export const leaks = {
     finding: /step 3: .* in dev .*10002/,
   },
   'wiped-host-forgets-namespaces': {
-    file: 'src/namespaces/agent/memberships.ts',
+    file: 'src/namespaces/agent/local-namespaces.ts',
     find: `if (!isOtherNamespace(name) || this.#isStopped) return`,
     replace: `if (name) return`,
     effect: 'The instances of a wiped host stay in the catalog of a namespace.',

@@ -54,7 +54,7 @@ export const cores: Readonly<Record<string, Core>> = {
   },
   spring: { sources: ['key-plan/spring/*'], tests: ['key-plan/spring'] },
   namespaces: {
-    sources: ['state/namespaces/*', 'namespaces/api/{choice,select,rules,json}'],
+    sources: ['state/namespaces/*', 'namespaces/api/{named,select,rules,json}'],
     tests: ['namespaces/*'],
   },
   'namespace-agents': { sources: ['namespaces/agent/*'], tests: ['namespaces/agent/*'] },

@@ -4,9 +4,9 @@ import { failure } from '../../../src/base/failure.ts'
 import { Listeners } from '../../../src/base/listeners.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { Shutdown } from '../../../src/base/shutdown.ts'
-import { Existence } from '../../../src/namespaces/agent/existence.ts'
+import { NamespaceProbe } from '../../../src/namespaces/agent/probe.ts'
 import { Views } from '../../../src/namespaces/agent/views.ts'
-import { fromNamespace } from '../../../src/namespaces/api/rules.ts'
+import { withNamespaceHeader } from '../../../src/namespaces/api/rules.ts'
 import { apiRequest, replyOf } from '../../../src/ports/request.ts'
 import { ManualClock } from '../../support/manual-clock.ts'
 
@@ -14,41 +14,40 @@ const unknown = replyOf(failure('namespace.unknown', { name: 'dev' }))
 
 /** A client agent with a registration in `dev`, whose sync there fails. */
 async function agent() {
-  const server = { reply: fromNamespace('dev', emptyReply) }
-  const existence = new Existence(async () => server.reply)
+  const server = { reply: withNamespaceHeader('dev', emptyReply) }
+  const probe = new NamespaceProbe(async () => server.reply)
   const local = { catalogSync: { isCutOff: () => true }, async syncAll() {} }
   const views = new Views({
     config: { dataDir: undefined },
     tools: { clock: new ManualClock(), log: silentLogger },
-    memberships: {
+    locals: {
       names: () => ['dev'],
       get: () => local,
       isInUse: () => true,
-      joins: new Listeners(),
+      opened: new Listeners(),
     } as never,
-    existence,
+    probe,
     served: undefined,
     openScope: () => ({ shutdown: new Shutdown() }) as never,
-    open: async () => ({}),
   })
-  await views.start()
+  await views.start(async () => ({}))
   onTestFinished(() => views.stop())
-  return { server, existence, views }
+  return { server, probe, views }
 }
 
 test('a missing namespace does not pass for a broken link to the servers', async () => {
-  const { server, existence, views } = await agent()
+  const { server, probe, views } = await agent()
   expect(views.isCutOff()).toBe(true)
   server.reply = unknown
-  await existence.probe('dev')
+  await probe.check('dev')
   expect([views.isCutOff(), views.conditions()]).toMatchObject([false, [{ code: 'namespace-missing' }]])
 })
 
 test('a view survives an outage, and the refusal of another datacenter', async () => {
-  const { server, existence, views } = await agent()
+  const { server, probe, views } = await agent()
   const view = views.get('dev')
-  await existence.bind('dev', async () => unknown)(apiRequest('GET', '/v1/kv/a?dc=west'))
+  await probe.bind('dev', async () => unknown)(apiRequest('GET', '/v1/kv/a?dc=west'))
   server.reply = replyOf(failure('raft.no-leader'))
-  await existence.probe('dev')
+  await probe.check('dev')
   expect(view?.lifetime.cancelled).toBe(false)
 })

@@ -11,14 +11,14 @@ import { silentLogger } from '../../../src/base/logger.ts'
 import { silentMetrics } from '../../../src/base/metrics.ts'
 import { seededRandom } from '../../../src/base/random.ts'
 import { Shutdown } from '../../../src/base/shutdown.ts'
-import { Existence } from '../../../src/namespaces/agent/existence.ts'
+import { NamespaceProbe } from '../../../src/namespaces/agent/probe.ts'
 import { pathIn } from '../../../src/namespaces/agent/folders.ts'
 import { FormerDefault } from '../../../src/namespaces/agent/former-default.ts'
-import { localAgentIn } from '../../../src/namespaces/agent/joining.ts'
-import { Memberships } from '../../../src/namespaces/agent/memberships.ts'
+import { localAgentIn } from '../../../src/namespaces/agent/first-use.ts'
+import { LocalNamespaces } from '../../../src/namespaces/agent/local-namespaces.ts'
 import { NamespaceRequests } from '../../../src/namespaces/agent/requests.ts'
 import { Views } from '../../../src/namespaces/agent/views.ts'
-import { fromNamespace } from '../../../src/namespaces/api/rules.ts'
+import { withNamespaceHeader } from '../../../src/namespaces/api/rules.ts'
 import { replyOf } from '../../../src/ports/request.ts'
 import { configOf } from '../../features/docker/world.ts'
 import { aService } from '../../state/builders.ts'
@@ -60,10 +60,10 @@ export async function agentWorld(
   const log = { ...silentLogger, warn: (_: string, fields?: object) => void warnings.push(fields) }
   const tools = { clock, log, metrics: silentMetrics, random: seededRandom(1) }
   const servers = { areUp: true, names: new Set(['dev', 'beta', 'prod']) }
-  const existence = new Existence(async ({ namespace: name = '' }) => {
+  const probe = new NamespaceProbe(async ({ namespace: name = '' }) => {
     if (!servers.areUp) return noLeader()
     return servers.names.has(name)
-      ? fromNamespace(name, emptyReply)
+      ? withNamespaceHeader(name, emptyReply)
       : replyOf(failure('namespace.unknown', { name }))
   })
   const queries = new Listeners<[{ payload: Buffer }]>()
@@ -74,7 +74,7 @@ export async function agentWorld(
     shutdown: new Shutdown(),
   })
   onTestFinished(() => shutdown.run())
-  const memberships = await Memberships.start(
+  const locals = await LocalNamespaces.load(
     {
       config,
       tools,
@@ -95,21 +95,29 @@ export async function agentWorld(
     },
     shutdown,
   )
-  const formerDefault = new FormerDefault({ memberships, file: pathIn(config, 'default.json'), log })
+  locals.start(shutdown)
+  const formerDefault = new FormerDefault({ locals, file: pathIn(config, 'default.json'), log })
   await formerDefault.load()
   const open = async ({ namespace }: { namespace: string }) => {
     const answer = server?.others().has(namespace) === false ? `${namespace} without its store` : namespace
     return { handler: async () => jsonReply(answer) }
   }
-  const views = new Views({ config, tools, memberships, existence, served: server as never, openScope, open })
+  const views = new Views<Awaited<ReturnType<typeof open>>>({
+    config,
+    tools,
+    locals,
+    probe,
+    served: server as never,
+    openScope,
+  })
   shutdown.push(() => views.stop())
-  await views.start()
+  await views.start(open)
   const handle = new NamespaceRequests({
     config,
     tools,
     views,
-    memberships,
-    existence,
+    locals,
+    probe,
     formerDefault,
     uncached: async () => jsonReply('uncached'),
     clusterServicesIn: server?.hasClusterServices ? server : undefined,
@@ -122,19 +130,19 @@ export async function agentWorld(
     clock,
     servers,
     warnings,
-    memberships,
+    locals,
     views,
     formerDefault,
     stop: () => shutdown.run(),
     requestSync: (name: string) => queries.notify({ payload: Buffer.from(name) }),
     register: (name: string) =>
       pastTheSync(
-        localAgentIn(memberships, name).registerService(aService({ id: 'web', name: 'web' }), [], false, ''),
+        localAgentIn(locals, name).registerService(aService({ id: 'web', name: 'web' }), [], false, ''),
       ),
-    reload: (next: string) => pastTheSync(memberships.reconfigure({ ...configOf(next), dataDir })),
+    reload: (next: string) => pastTheSync(locals.reconfigure({ ...configOf(next), dataDir })),
     async delete(name: string) {
       servers.names.delete(name)
-      await existence.probe(name)
+      await probe.check(name)
     },
     /** Who answers the request, or the code of its error. */
     async outcome(line: string) {

@@ -39,7 +39,7 @@ export async function namespacedDns(agentDefault: string) {
   )
   const source = openSources(
     {
-      home: agentDefault,
+      agentDefault: agentDefault,
       views: { changes, get: (name: string) => open.get(name) } as never,
       partsOf: (content) => content as never,
       uncached: async ({ namespace: name = '' }) => replyOf(failure('namespace.unknown', { name })),

@@ -2,8 +2,8 @@ import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { openNodeId } from '../../../src/boot-identity.ts'
-import { refuseConsulData } from '../../../src/server/raft-group/consul-data.ts'
+import { openNodeId } from '../../../src/boot/identity.ts'
+import { refuseConsulData, warnOfConsulData } from '../../../src/server/raft-group/consul-data.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 
 let dataDir: string
@@ -28,7 +28,7 @@ test.each([
   [['raft/raft.db', 'raft/snapshots/2-10-1700000000000/meta.json'], '(raft/raft.db, raft/snapshots)'],
 ])('a server does not begin an empty cluster on %j of Consul', (files, found) => {
   write(...files)
-  expect(() => refuseConsulData(dataDir, log)).toThrow(found)
+  expect(() => refuseConsulData(dataDir)).toThrow(found)
 })
 
 test('a refused server writes no node ID', async () => {
@@ -39,9 +39,11 @@ test('a refused server writes no node ID', async () => {
 
 test('a directory with our log is accepted, also if Consul used it before', () => {
   write('node-id', 'serf/local.snapshot', 'raft/snapshots/0000000000000010-2.snapshot')
-  refuseConsulData(dataDir, log)
+  refuseConsulData(dataDir)
+  warnOfConsulData(dataDir, log)
   expect(warnings).toEqual([])
   write('raft/CURRENT', 'raft/raft.db')
-  refuseConsulData(dataDir, log)
+  refuseConsulData(dataDir)
+  warnOfConsulData(dataDir, log)
   expect(warnings).toEqual(['the data directory also contains the log of a Consul server, which is ignored'])
 })

@@ -7,6 +7,7 @@ import { agentRoutes, serverRoutes } from './routes.ts'
 
 export const certificateAuthority: Feature = {
   name: 'mesh/ca',
+  namespaces: 'default-only',
   settings: meshSettings,
   metrics: caMetrics,
   routes: [...serverRoutes, ...agentRoutes],

@@ -44,10 +44,12 @@ export const agentRoutes: readonly FeatureRoute<AgentCertificates, AgentContext>
     permission: 'none',
   }),
   here.get('/v1/agent/connect/ca/leaves', (agent) => agent.listLeaves, {
+    namespaces: 'default-only',
     permission: 'by-record',
     exposes: ['/v1/agent/services'],
   }),
   here.get(leafPath, (agent) => agent.readLeaf, {
+    namespaces: 'default-only',
     permission: { resource: 'service', access: 'write', on: 'name-in-path' },
   }),
 ])

@@ -20,6 +20,7 @@ const virtualName: DeclaredName = {
 
 export const meshCatalog: Feature = {
   name: 'mesh/catalog',
+  namespaces: 'default-only',
   routes: meshCatalogRoutes,
   dnsNames: [instancesName('connect'), instancesName('ingress'), virtualName],
   tables: () => import('./tables.ts'),

@@ -9,7 +9,7 @@ const { get } = featureRoutes<typeof handlers, RegistryContext>()
 const ofService = { hasAddresses: true, permission: serviceRead, consumes: { kind: 'service' } } as const
 
 export const meshCatalogRoutes: readonly FeatureRoute<typeof handlers, RegistryContext>[] = sharing(
-  { isDiscovery: true, isShareable: true, isCopied: true },
+  { namespaces: 'default-only', isDiscovery: true, isShareable: true, isCopied: true },
   [
     get('/v1/health/connect/', (api) => api.readConnectHealth, {
       ...ofService,

@@ -4,6 +4,7 @@ import { chainRoutes } from './routes.ts'
 
 export const discoveryChain: Feature = {
   name: 'mesh/chain',
+  namespaces: 'default-only',
   routes: chainRoutes,
   server: () => import('./server.ts'),
 }

@@ -6,7 +6,7 @@ import type * as handlers from './handlers.ts'
 const { get, post } = featureRoutes<typeof handlers, RegistryContext>()
 
 export const chainRoutes: readonly FeatureRoute<typeof handlers, RegistryContext>[] = sharing(
-  { permission: { resource: 'service', access: 'read', on: 'name-in-path' } },
+  { namespaces: 'default-only', permission: { resource: 'service', access: 'read', on: 'name-in-path' } },
   [
     get('/v1/discovery-chain/', (api) => api.getChain, { isCopied: true }),
     // A read that uses POST, because the overrides are in the body.

@@ -6,6 +6,7 @@ import { entrySettings } from './settings.ts'
 
 export const configEntries: Feature = {
   name: 'mesh/config-api',
+  namespaces: 'default-only',
   settings: entrySettings,
   metrics: entryMetrics,
   routes: entryRoutes,

@@ -10,7 +10,7 @@ export const consentPath = '/v1/config-accept-primary'
 const { get, put, del, stamped } = featureRoutes<typeof handlers, MeshContext>()
 
 export const entryRoutes: readonly FeatureRoute<typeof handlers, MeshContext>[] = sharing(
-  { permission: 'by-record' },
+  { namespaces: 'default-only', permission: 'by-record' },
   [
     get('/v1/config/', (api) => api.readEntries, { isCopied: true, isShareable: true }),
     ...stamped(

@@ -10,6 +10,7 @@ const { get } = featureRoutes<typeof handlers, handlers.ExplainContext>()
 
 const routes: readonly FeatureRoute<typeof handlers, handlers.ExplainContext>[] = answeredHere([
   get(explainPath, (api) => api.explainConnection, {
+    namespaces: 'default-only',
     permission: 'by-record',
     exposes: [
       '/v1/agent/connect/ca/roots',
@@ -27,6 +28,7 @@ const routes: readonly FeatureRoute<typeof handlers, handlers.ExplainContext>[] 
 
 export const explanations: Feature = {
   name: 'mesh/explain',
+  namespaces: 'default-only',
   routes,
   open: (agent) => Promise.resolve(openExplanations(agent)),
 }

@@ -14,16 +14,19 @@ export interface BootstrapClaims {
 }
 
 /**
- * Undefined if a channel may use `default`. `home` is the agent's `default_namespace`.
+ * Undefined if a channel may use `default`. `agentDefault` is the agent's `default_namespace`.
  *
  * A bootstrap file in an image names only the local agent. On a host of dev, such a program would find dev's
  * instances by HTTP and DNS, but send its gRPC calls to production. A service identity is no such accident,
  * because the mesh exists only in `default`.
  */
-export function whyNotDefault({ service, namespace }: BootstrapClaims, home: string): string | undefined {
-  if (home === defaultNamespace || service || namespace === defaultNamespace) return undefined
+export function whyNotDefault(
+  { service, namespace }: BootstrapClaims,
+  agentDefault: string,
+): string | undefined {
+  if (agentDefault === defaultNamespace || service || namespace === defaultNamespace) return undefined
   return (
-    `xDS serves only the namespace default, but the agent's default_namespace is ${home}; use DNS to call ${home}, ` +
+    `xDS serves only the namespace default, but the agent's default_namespace is ${agentDefault}; use DNS to call ${agentDefault}, ` +
     "or write the bootstrap file with 'proconsul connect grpc-bootstrap -namespace=default'"
   )
 }

@@ -19,7 +19,7 @@ export interface SubjectParts {
   readonly clock: Pick<Clock, 'after'>
   readonly lookup: Lookup
   /** The agent's `default_namespace`. */
-  readonly home: string
+  readonly agentDefault: string
 }
 
 export interface Caller extends BootstrapClaims {
@@ -58,7 +58,7 @@ function channel(name: string, caller: Caller, parts: SubjectParts): Subject | U
     const problem = 'expected xds:///NAME with the name of one service'
     return { resources: failingChannel(name, problem), problems: [problem] }
   }
-  const refusal = whyNotDefault(caller, parts.home)
+  const refusal = whyNotDefault(caller, parts.agentDefault)
   if (refusal !== undefined)
     return { resources: failingChannel(name, refusal), problems: [refusal], namespaceRefusal: refusal }
   return {

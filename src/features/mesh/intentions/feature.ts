@@ -20,6 +20,7 @@ import { intentionSettings, ownDefaultPolicy } from './settings.ts'
 
 export const intentions: Feature = {
   name: 'mesh/intentions',
+  namespaces: 'default-only',
   settings: intentionSettings,
   routes: [...intentionRoutes, ...authorizeRoutes],
   open: async (agent) => openOnAgent(agent),

@@ -4,6 +4,7 @@ import { meshGatewayRoutes } from './routes.ts'
 
 export const meshGateways: Feature = {
   name: 'mesh/mesh-gateways',
+  namespaces: 'default-only',
   routes: meshGatewayRoutes,
   tables: () => import('./tables.ts'),
   server: () => import('./server.ts'),

@@ -11,7 +11,7 @@ export const servicesPath = '/v1/internal/mesh/services'
 const { get, put } = featureRoutes<typeof handlers, RegistryContext>()
 
 export const meshGatewayRoutes: readonly FeatureRoute<typeof handlers, RegistryContext>[] = [
-  ...sharing({ isShareable: true, isCopied: true }, [
+  ...sharing({ namespaces: 'default-only', isShareable: true, isCopied: true }, [
     get(modesPath, (api) => api.readModes, { permission: 'none', exposes: ['/v1/discovery-chain/'] }),
     get(gatewaysPath, (api) => api.listGateways, {
       permission: 'by-record',
@@ -23,6 +23,7 @@ export const meshGatewayRoutes: readonly FeatureRoute<typeof handlers, RegistryC
     }),
   ]),
   put(modesPath, (api) => api.switchModesOn, {
+    namespaces: 'default-only',
     permission: operatorWrite,
     retry: 'after-loss',
     exposes: ['/v1/config'],

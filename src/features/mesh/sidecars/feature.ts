@@ -5,6 +5,7 @@ import { sidecarSettings } from './settings.ts'
 
 export const sidecars: Feature = {
   name: 'mesh/sidecars',
+  namespaces: 'default-only',
   server: () => import('./server.ts'),
   findings: () => import('./findings.ts'),
   settings: sidecarSettings,

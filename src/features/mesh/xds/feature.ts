@@ -13,6 +13,7 @@ import { envoyVersions } from './versions.ts'
 
 export const xds: Feature = {
   name: 'mesh/xds',
+  namespaces: 'default-only',
   settings: xdsSettings,
   metrics: xdsMetrics,
   routes: xdsRoutes,

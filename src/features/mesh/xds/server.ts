@@ -90,7 +90,7 @@ export async function startXds(
           clock,
           lookup: systemLookup,
           knowsRights,
-          home: config.defaultNamespace,
+          agentDefault: config.defaultNamespace,
           refused,
         })(client),
       (client) => envoySource({ watch: watchOf(client), api, log, nodeName: config.nodeName })(client),

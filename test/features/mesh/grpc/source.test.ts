@@ -20,7 +20,7 @@ let agent: FakeAgent
 let clock: ManualClock
 let cancellation: Cancellation
 let hosts: Map<string, string>
-let home: string
+let agentDefault: string
 let refused: RefusedChannels
 let isTokenKnown: boolean
 let problems: unknown[]
@@ -30,7 +30,7 @@ beforeEach(() => {
   isTokenKnown = true
   ;[agent, clock, cancellation] = [new FakeAgent(), new ManualClock(), new Cancellation()]
   ;[hosts, problems, newest] = [new Map(), [], undefined]
-  ;[home, refused] = ['default', new RefusedChannels(clock)]
+  ;[agentDefault, refused] = ['default', new RefusedChannels(clock)]
 })
 
 afterEach(async () => {
@@ -53,7 +53,7 @@ function feedFor(userAgent: string, metadata: Record<string, string> = {}): Feed
     watch,
     log,
     clock,
-    home,
+    agentDefault,
     refused,
     knowsRights: () => Promise.resolve(isTokenKnown),
     lookup: (host) => Promise.resolve(hosts.get(host)),
@@ -231,7 +231,7 @@ test.each([
 ])(
   'on a host of %s, a channel to %s with %j follows default: %s',
   async (ofHost, name, metadata, isServed) => {
-    home = ofHost
+    agentDefault = ofHost
     setService('shop', ['10.0.0.1'])
     await ask([name], metadata)
     expect(agent.open > 0).toBe(isServed)
@@ -241,14 +241,14 @@ test.each([
 )
 
 test('a server on a host of another namespace follows default', async () => {
-  home = 'dev'
+  agentDefault = 'dev'
   await ask([`${serverListenerPrefix}10.0.0.1:80`], { service: 'web' })
   expect(agent.open).toBeGreaterThan(0)
   expect(refused.conditions()).toEqual([])
 })
 
 test('refused channels are reported until a while after the last has closed, also without servers', async () => {
-  ;[home, isTokenKnown] = ['dev', false]
+  ;[agentDefault, isTokenKnown] = ['dev', false]
   const feed = await ask(['cart', 'shop'])
   feed.subscribe?.('listener', new Set(['shop']))
   await pass(rememberedMs)

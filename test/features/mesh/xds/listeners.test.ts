@@ -56,7 +56,7 @@ async function open(config: AgentConfig) {
     agent,
     {
       api: () => Promise.reject(new Error('no stream begins in these tests')),
-      apiAtHome: () => Promise.reject(new Error('xDS uses only default')),
+      apiInAgentDefault: () => Promise.reject(new Error('xDS uses only default')),
       tokens: undefined,
       callers: undefined,
       grpcTls: grpc.current && !grpc.current.certificate ? issued : grpc,

@@ -5,43 +5,47 @@ import { exactText } from '../../base/syntax/exact-json.ts'
 import type { ClassifiedRequest } from '../../ports/route.ts'
 import { decodeBody, membersOf } from '../../records/decode.ts'
 
-export interface Choice {
+export interface NameInRequest {
   readonly name: string
   readonly place: string
   readonly isInBody?: true
 }
 
-export const choiceHeader = 'x-consul-namespace'
+export const consulNamespaceHeader = 'x-consul-namespace'
 
 /** The name of a parameter may be percent-encoded. */
 const parameter = /(?:^|&)(?:n|%6[eE])(?:s|%73)(?:=|&|$)/
 const filledField = /"namespace"\s*:\s*"[^"]/i
 
 /** Cheap, and false for nearly all requests in a cluster without namespaces. */
-export function mayChoose(request: ClassifiedRequest): boolean {
+export function mayNameNamespace(request: ClassifiedRequest): boolean {
   const { namespace, query, headers } = request
   return (
-    namespace !== undefined || choiceHeader in headers || parameter.test(query) || mayChooseInBody(request)
+    namespace !== undefined ||
+    consulNamespaceHeader in headers ||
+    parameter.test(query) ||
+    mayNameInBody(request)
   )
 }
 
-const mayChooseInBody = ({ route, body }: ClassifiedRequest): boolean =>
+const mayNameInBody = ({ route, body }: ClassifiedRequest): boolean =>
   route.namespaceIn !== undefined && filledField.test(body.toString('latin1'))
 
-export function choicesOutsideBody({ namespace, query, headers }: ClassifiedRequest): Choice[] {
-  const choices: Choice[] = []
-  if (namespace) choices.push({ name: namespace, place: 'the path' })
+export function namesOutsideBody({ namespace, query, headers }: ClassifiedRequest): NameInRequest[] {
+  const names: NameInRequest[] = []
+  if (namespace) names.push({ name: namespace, place: 'the path' })
   if (parameter.test(query))
-    for (const name of new URLSearchParams(query).getAll('ns')) if (name) choices.push({ name, place: '?ns' })
-  if (headers[choiceHeader]) choices.push({ name: headers[choiceHeader], place: 'X-Consul-Namespace' })
-  return choices
+    for (const name of new URLSearchParams(query).getAll('ns')) if (name) names.push({ name, place: '?ns' })
+  if (headers[consulNamespaceHeader])
+    names.push({ name: headers[consulNamespaceHeader], place: 'X-Consul-Namespace' })
+  return names
 }
 
 /** Leaves the body as it is. */
-export function withoutChoices(request: ClassifiedRequest, namespace?: string): ClassifiedRequest {
+export function withoutNames(request: ClassifiedRequest, namespace?: string): ClassifiedRequest {
   let { headers, query } = request
-  if (choiceHeader in headers) {
-    const { [choiceHeader]: _, ...others } = headers
+  if (consulNamespaceHeader in headers) {
+    const { [consulNamespaceHeader]: _, ...others } = headers
     headers = others
   }
   if (parameter.test(query))
@@ -56,50 +60,54 @@ export function withoutChoices(request: ClassifiedRequest, namespace?: string): 
  * The one namespace that the request names, if any, and its body without that name. Throws
  * `namespace.conflict` if there are several: a record that was copied from beta must not return there unnoticed.
  */
-export function explicitChoice(
+export function namedNamespace(
   request: ClassifiedRequest,
-  home: string,
+  agentDefault: string,
 ): {
   readonly name: string | undefined
   readonly body: Buffer
 } {
-  const choices = choicesOutsideBody(request)
-  const body = mayChooseInBody(request) ? takeFromBody(request, home, choices) : request.body
-  const [first] = choices
-  const other = choices.find(({ name }) => name !== first?.name)
+  const names = namesOutsideBody(request)
+  const body = mayNameInBody(request) ? takeFromBody(request, agentDefault, names) : request.body
+  const [first] = names
+  const other = names.find(({ name }) => name !== first?.name)
   if (!first || !other) return { name: first?.name, body }
   const both = [first, other].map(({ name, place }) => `${JSON.stringify(name.slice(0, 80))} in ${place}`)
   const reason = `This request names two namespaces, ${both.join(' and ')}; name only one, because nothing spans namespaces`
   throw failure('namespace.conflict', { reason })
 }
 
-function takeFromBody({ route, body }: ClassifiedRequest, home: string, choices: Choice[]): Buffer {
+function takeFromBody(
+  { route, body }: ClassifiedRequest,
+  agentDefault: string,
+  names: NameInRequest[],
+): Buffer {
   const json = parsed(body)
-  const before = choices.length
-  // A list is a transaction. Its operation that names nothing means the home, as it would in Consul. It must
+  const before = names.length
+  // A list is a transaction. Its operation that names nothing means the agent's default, as it would in Consul. It must
   // not follow another operation into prod.
   for (const record of [json].flat()) {
     const own = takeFields(record, route.namespaceIn)
-    if (before + own.length === 0) choices.push({ name: home, place: "the agent's default" })
+    if (before + own.length === 0) names.push({ name: agentDefault, place: "the agent's default" })
     // Consul's free edition stores a reference to `default`, and returns it.
     const references = takeFields(record, route.namespaceReferences, defaultNamespace)
-    for (const choice of [...own, ...references]) choices.push(choice)
+    for (const named of [...own, ...references]) names.push(named)
   }
-  return choices.some(({ isInBody }) => isInBody) ? Buffer.from(exactText(json)) : body
+  return names.some(({ isInBody }) => isInBody) ? Buffer.from(exactText(json)) : body
 }
 
-function takeFields(record: unknown, paths: readonly string[] = [], kept?: string): readonly Choice[] {
-  const choices: Choice[] = []
+function takeFields(record: unknown, paths: readonly string[] = [], kept?: string): readonly NameInRequest[] {
+  const names: NameInRequest[] = []
   for (const path of paths) {
     for (const holder of objectsAt(record, path === '' ? [] : path.split('.'))) {
       for (const [key, name] of membersNamed(holder, 'Namespace')) {
         if (typeof name !== 'string' || name === '') continue
-        choices.push({ name, place: `the field ${path === '' ? key : `${path}.${key}`}`, isInBody: true })
+        names.push({ name, place: `the field ${path === '' ? key : `${path}.${key}`}`, isInBody: true })
         if (name !== kept) Reflect.deleteProperty(holder, key)
       }
     }
   }
-  return choices
+  return names
 }
 
 /** Undefined for a malformed body, which its handler then refuses. */

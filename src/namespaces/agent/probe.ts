@@ -1,4 +1,4 @@
-/** What the servers have told this agent about which namespaces exist. */
+/** Asks the servers whether a namespace exists. Agents keep no list, because their token may not read it. */
 import { codeOf } from '../../base/error-code.ts'
 import { Listeners } from '../../base/listeners.ts'
 import { namespaceHeader } from '../../base/rules/namespace.ts'
@@ -8,9 +8,9 @@ import { existencePath } from '../api/routes.ts'
 export const isUnknownNamespace = (reply: ApiReply): boolean =>
   reply.status === 400 && codeOf(reply) === 'namespace.unknown'
 
-export class Existence {
+export class NamespaceProbe {
   /** A server has answered from the namespace, or has confirmed with the leader that there is none. */
-  readonly news = new Listeners<[name: string, exists: boolean]>()
+  readonly results = new Listeners<[name: string, exists: boolean]>()
   readonly #ask: ApiHandler
 
   /** `ask` must bypass all caches. */
@@ -19,10 +19,10 @@ export class Existence {
   }
 
   /** Status 200 if it exists. Callers share no request, because each must see a creation that came just before. */
-  async probe(name: string): Promise<ApiReply> {
+  async check(name: string): Promise<ApiReply> {
     const reply = await this.#ask({ ...apiRequest('GET', existencePath), namespace: name })
-    if (reply.status === 200 && namespaceHeader in reply.headers) this.news.notify(name, true)
-    else if (isUnknownNamespace(reply)) this.news.notify(name, false)
+    if (reply.status === 200 && namespaceHeader in reply.headers) this.results.notify(name, true)
+    else if (isUnknownNamespace(reply)) this.results.notify(name, false)
     return reply
   }
 
@@ -31,7 +31,7 @@ export class Existence {
     const bound = boundTo(name, next)
     const look = (reply: ApiReply): ApiReply => {
       // The reply may be from another datacenter, so it is only a reason to ask.
-      if (isUnknownNamespace(reply)) void this.probe(name)
+      if (isUnknownNamespace(reply)) void this.check(name)
       return reply
     }
     return (request) => bound(request).then(look)

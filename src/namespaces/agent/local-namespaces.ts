@@ -1,6 +1,6 @@
 /**
- * The namespaces that this agent has *joined*. In each it is a node, with local services and a sync of their
- * own. It is always a node in `default`.
+ * The namespaces in which this agent is a node. Each has its own local services and sync. `default` is always
+ * open. Another is opened by the configuration, a saved folder, the first registration or session, or the leader.
  */
 import type { Stop } from '../../base/stop.ts'
 import { invariant } from '../../base/invariant.ts'
@@ -23,7 +23,7 @@ interface Parts extends HostParts {
   readonly catalogIn: (namespace: string) => ApiHandler
 }
 
-interface Membership {
+interface Entry {
   readonly scope: Scope
   readonly opened: Promise<LocalServices>
   local?: LocalServices
@@ -32,13 +32,13 @@ interface Membership {
 /** Registrations outlive their namespace, so an agent may have more than the datacenter. */
 const countMax = 4 * namespacesMax
 
-export class Memberships {
-  /** Notified when the agent has joined a namespace. */
-  readonly joins = new Listeners<[name: string, local: LocalServices]>()
+export class LocalNamespaces {
+  /** Notified when the local services of another namespace are ready. */
+  readonly opened = new Listeners<[name: string, local: LocalServices]>()
   readonly #parts: Parts
-  readonly #byName = new Map<string, Membership>()
-  /** Folders that are being removed. A new membership would lose its files to that. */
-  readonly #leaving = new Map<string, Promise<void>>()
+  readonly #byName = new Map<string, Entry>()
+  /** Folders that are being removed. If the name is opened again meanwhile, its new files would be removed too. */
+  readonly #closing = new Map<string, Promise<void>>()
   #config: AgentConfig
   readonly #root: LocalServices
   readonly #claims = new Set<(name: string) => boolean>()
@@ -52,32 +52,37 @@ export class Memberships {
     this.#config = parts.config
   }
 
-  /** Starts the host in `default`, and in the namespaces of its configuration and its data directory. */
-  static async start(parts: Parts, shutdown: Shutdown): Promise<Memberships> {
-    const onListedIn = (names: readonly string[]): void => all.#compareWith(names)
-    const onSyncRequestIn = (name: string): void => {
-      all.get(name)?.syncOnRequest()
-      all.#rejoin(name)
-    }
+  /** Reads the registrations of `default`, and of the namespaces in the configuration and the data directory. */
+  static async load(parts: Parts, shutdown: Shutdown): Promise<LocalNamespaces> {
     const { config } = parts
-    const root = await openLocal({ ...parts, onListedIn })
-    const all: Memberships = new Memberships(parts, root)
+    const root = await openLocal({ ...parts, onListedIn: (names) => all.#compareWith(names) })
+    const all: LocalNamespaces = new LocalNamespaces(parts, root)
     shutdown.push(() => all.#stopOthers())
     for (const name of [...configuredIn(config), ...savedNamespaces(config, 'services')])
-      await all.#join(name)
-    // Features such as Docker correct saved registrations before the first sync, so none starts while files are read.
-    all.#host = startHost(root, { ...parts, onSyncRequestIn }, shutdown)
-    for (const name of all.names()) all.get(name)?.start()
+      await all.#open(name)
     return all
   }
 
+  /**
+   * Starts all checks and syncs. If one began while other files were still being read, it would publish the
+   * containers from before a reboot before the Docker feature could hold them back.
+   */
+  start(shutdown: Shutdown): void {
+    const onSyncRequestIn = (name: string): void => {
+      this.get(name)?.syncOnRequest()
+      this.#reopen(name)
+    }
+    this.#host = startHost(this.#root, { ...this.#parts, onSyncRequestIn }, shutdown)
+    for (const name of this.names()) this.get(name)?.start()
+  }
+
   get host(): Host {
-    invariant(this.#host, 'memberships are used after their start')
+    invariant(this.#host, 'the host is used after its start')
     return this.#host
   }
 
   /** The agent's `default_namespace`. */
-  get home(): string {
+  get agentDefault(): string {
     return this.#config.defaultNamespace
   }
 
@@ -100,62 +105,67 @@ export class Memberships {
     return name === defaultNamespace ? this.#parts.catalog : this.#parts.catalogIn(name)
   }
 
-  /** Whether leaving would lose something. A membership that is still opening is about to get a registration. */
+  /** Whether closing would lose something. A namespace that is still opening is about to get a registration. */
   isInUse(name: string): boolean {
     if (!this.#byName.has(name)) return false
     if (this.#claims.values().some((needs) => needs(name))) return true
     const local = this.get(name)
-    return !local || local.services().size + local.registrations.checks.shown.size > 0 || name === this.home
+    return (
+      !local ||
+      local.services().size + local.registrations.checks.shown.size > 0 ||
+      name === this.agentDefault
+    )
   }
 
-  /** Keeps the memberships that `needs` selects, although they have no registration yet. */
+  /** Keeps the namespaces open that `needs` selects, although they have no registration yet. */
   claim(needs: (name: string) => boolean): Stop {
     this.#claims.add(needs)
     return () => this.#claims.delete(needs)
   }
 
   /** The name must be valid. The namespace need not exist yet. */
-  async join(name: string): Promise<LocalServices> {
+  async open(name: string): Promise<LocalServices> {
     if (name === defaultNamespace) return this.#root
     if (!this.#byName.has(name) && this.#byName.size >= countMax) {
       const reason = `this agent has services in ${this.#byName.size} namespaces; deregister those of deleted namespaces before using "${name}"`
       throw failure('api.bad-request', { reason })
     }
-    return this.#join(name)
+    return this.#open(name)
   }
 
   /** Without the limit. If that applied to files, one more namespace in them would keep the agent from starting. */
-  async #join(name: string): Promise<LocalServices> {
+  async #open(name: string): Promise<LocalServices> {
     const known = this.#byName.get(name)
     if (known) return known.opened
     if (this.#isStopped) throw failure('agent.stopping')
     const scope = this.#parts.openScope(name)
-    const membership: Membership = { scope, opened: this.#open(scope) }
-    this.#byName.set(name, membership)
+    const entry: Entry = { scope, opened: this.#load(scope) }
+    this.#byName.set(name, entry)
     try {
-      membership.local = await membership.opened
+      entry.local = await entry.opened
     } catch (error) {
       this.#byName.delete(name)
       throw error
     }
-    this.joins.notify(name, membership.local)
-    return membership.local
+    this.opened.notify(name, entry.local)
+    return entry.local
   }
 
   /** For a namespace that is gone. `cleanUp` runs once its sync has stopped, and must not reject. */
-  leave(name: string, cleanUp: () => Promise<void>): Promise<void> {
+  close(name: string, cleanUp: () => Promise<void>): Promise<void> {
     const stopped = this.#byName.get(name)?.scope.shutdown.run()
     this.#byName.delete(name)
-    const left = Promise.all([this.#leaving.get(name), stopped]).then(cleanUp)
-    this.#leaving.set(name, left)
-    return left.finally(() => this.#leaving.get(name) === left && this.#leaving.delete(name))
+    const closed = Promise.all([this.#closing.get(name), stopped]).then(cleanUp)
+    this.#closing.set(name, closed)
+    return closed.finally(() => this.#closing.get(name) === closed && this.#closing.delete(name))
   }
 
   /** If a definition in any namespace is invalid, rejects with `api.bad-request` and applies none. */
   async reconfigure(config: AgentConfig): Promise<void> {
+    // A namespace is empty until its definitions are applied, and would be closed if it does not exist yet.
     const release = this.claim(() => true)
     try {
-      for (const name of [...this.names(), ...configuredIn(config)]) await this.#join(name)
+      for (const name of [...this.names(), ...configuredIn(config)]) await this.#open(name)
     } finally {
       release()
     }
@@ -178,34 +188,37 @@ export class Memberships {
 
   async #stopOthers(): Promise<void> {
     this.#isStopped = true
-    const stop = ({ opened, scope }: Membership): Promise<void> => opened.then(() => scope.shutdown.run())
-    await Promise.allSettled([...this.#byName.values().map(stop), ...this.#leaving.values()])
+    const stop = ({ opened, scope }: Entry): Promise<void> => opened.then(() => scope.shutdown.run())
+    await Promise.allSettled([...this.#byName.values().map(stop), ...this.#closing.values()])
   }
 
-  async #open({ namespace, tools, conditions, shutdown }: Scope): Promise<LocalServices> {
-    await this.#leaving.get(namespace)
+  async #load({ namespace, tools, conditions, shutdown }: Scope): Promise<LocalServices> {
+    await this.#closing.get(namespace)
     const host = this.#root
-    const own = { tools, config: configIn(this.#config, namespace), catalog: this.catalogIn(namespace) }
-    const local = await openLocal({ ...this.#parts, ...own }, { namespace, host })
+    const [config, catalog] = [configIn(this.#config, namespace), this.catalogIn(namespace)]
+    const local = await openLocal({ ...this.#parts, tools, config, catalog }, { namespace, host })
     shutdown.push(() => local.stop(), followHostChecks(host, local))
     conditions.add(() => local.catalogSync.conditions())
     if (this.#host) local.start()
     return local
   }
 
-  /** A namespace that has removed this node, as after `force-leave`, does not notice its return, and asks for no sync. */
+  /**
+   * `force-leave` removes a cut-off host from every catalog. When it returns, the leader adds it only to
+   * `default`. So the agent syncs wherever it is no longer listed, or its services would stay missing there.
+   */
   #compareWith(listed: readonly string[]): void {
     for (const name of this.names()) if (!listed.includes(name)) this.get(name)?.syncSoon()
-    for (const name of listed) this.#rejoin(name)
+    for (const name of listed) this.#reopen(name)
   }
 
   /**
    * A host that has lost its data directory has forgotten its namespaces. Its node there returns all the
    * same, and would revive dead instances. So the agent syncs wherever the leader has its node.
    */
-  #rejoin(name: string): void {
+  #reopen(name: string): void {
     if (!isOtherNamespace(name) || this.#isStopped) return
-    this.#join(name).catch((error: unknown) =>
+    this.#open(name).catch((error: unknown) =>
       this.#parts.tools.log.error('cannot sync this node in a namespace that lists it', {
         namespace: name,
         error,
@@ -215,10 +228,10 @@ export class Memberships {
 }
 
 function configuredIn({
-  defaultNamespace: home,
+  defaultNamespace: agentDefault,
   definitions: { services, checks },
 }: AgentConfig): readonly string[] {
-  return [home, ...[...services, ...checks].flatMap(({ namespace }) => namespace ?? [])].filter(
+  return [agentDefault, ...[...services, ...checks].flatMap(({ namespace }) => namespace ?? [])].filter(
     isOtherNamespace,
   )
 }

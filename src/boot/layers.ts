@@ -3,9 +3,9 @@
  * layer handles it. A layer that the configuration does not need is left out, unless a reload can switch it on. A layer that must see
  * every read also handles the lease of the request (`ports/lease.ts`).
  */
-import { omitUnchanged } from './agent/client/sharing/unchanged.ts'
-import { withExplanation } from './agent/membership/formation.ts'
-import type { ServerDirectory } from './agent/membership/server-directory.ts'
+import { omitUnchanged } from '../agent/client/sharing/unchanged.ts'
+import { withExplanation } from '../agent/membership/formation.ts'
+import type { ServerDirectory } from '../agent/membership/server-directory.ts'
 import {
   fromNode,
   joinApis,
@@ -16,12 +16,12 @@ import {
   withOwnNode,
   withToken,
   withWanAddresses,
-} from './api/index.ts'
-import type { AgentConfig } from './config/config.ts'
-import type { AgentTokens, TokenPurpose } from './ports/agent-tokens.ts'
-import type { ClassifiedHandler, Layer } from './ports/route.ts'
-import type { Tools } from './ports/tools.ts'
-import type { ServerLayers } from './server/requests.ts'
+} from '../api/index.ts'
+import type { AgentConfig } from '../config/config.ts'
+import type { AgentTokens, TokenPurpose } from '../ports/agent-tokens.ts'
+import type { ClassifiedHandler, Layer } from '../ports/route.ts'
+import type { Tools } from '../ports/tools.ts'
+import type { ServerLayers } from '../server/requests.ts'
 
 interface AgentParts {
   readonly config: Pick<AgentConfig, 'nodeName' | 'datacenter' | 'translateWanAddrs'>

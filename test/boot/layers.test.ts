@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest'
-import { emptyReply } from '../src/api/replies.ts'
-import { silentLogger } from '../src/base/logger.ts'
-import { silentMetrics } from '../src/base/metrics.ts'
-import { agentLayers, clientLayers, ownLayers, serverLayers } from '../src/boot-layers.ts'
-import type { ClassifiedHandler, Layer } from '../src/ports/route.ts'
-import { memoryTokens } from './support/agent-tokens.ts'
-import { ask } from './support/api-world.ts'
-import { ManualClock } from './support/manual-clock.ts'
+import { emptyReply } from '../../src/api/replies.ts'
+import { silentLogger } from '../../src/base/logger.ts'
+import { silentMetrics } from '../../src/base/metrics.ts'
+import { agentLayers, clientLayers, ownLayers, serverLayers } from '../../src/boot/layers.ts'
+import type { ClassifiedHandler, Layer } from '../../src/ports/route.ts'
+import { memoryTokens } from '../support/agent-tokens.ts'
+import { ask } from '../support/api-world.ts'
+import { ManualClock } from '../support/manual-clock.ts'
 
 const echo =
   (name: string): ClassifiedHandler =>

@@ -14,9 +14,9 @@ test.each([
 ])('a deleted namespace with %s is kept: %s', async (_, isKept, hcl) => {
   const dataDir = newDataDir()
   const agent = await agentWorld(hcl, { dataDir })
-  await agent.memberships.join('dev')
+  await agent.locals.open('dev')
   await agent.delete('dev')
-  expect(agent.memberships.names()).toEqual(isKept ? ['dev'] : [])
+  expect(agent.locals.names()).toEqual(isKept ? ['dev'] : [])
   expect(agent.views.conditions()).toMatchObject(isKept ? [{ code: 'namespace-missing' }] : [])
   await agent.stop()
   expect(existsSync(join(dataDir, 'namespaces/dev'))).toBe(isKept)
@@ -36,15 +36,15 @@ test("a registration or the leader's request starts a sync, and a read does not"
   expect(await agent.outcome('GET /ns/prod/v1/kv/a')).toBe('prod')
   await agent.register('dev')
   for (const name of ['beta', '../x', 'default']) agent.requestSync(name)
-  expect(agent.memberships.names()).toEqual(['dev', 'beta'])
+  expect(agent.locals.names()).toEqual(['dev', 'beta'])
 })
 
 test("each namespace publishes the host's checks, until a reload removes them", async () => {
-  const { memberships, reload } = await agentWorld(`${serviceIn('dev')}check { name = "disk", ttl = "1m" }`)
-  memberships.host.local.updateCheck('disk', 'passing', '')
-  expect(memberships.get('dev')?.checks().get('disk')?.status).toBe('passing')
+  const { locals, reload } = await agentWorld(`${serviceIn('dev')}check { name = "disk", ttl = "1m" }`)
+  locals.host.local.updateCheck('disk', 'passing', '')
+  expect(locals.get('dev')?.checks().get('disk')?.status).toBe('passing')
   await reload(serviceIn('prod'))
-  expect(memberships.all().map((local) => local.services().size + local.checks().size)).toEqual([0, 0, 1])
+  expect(locals.all().map((local) => local.services().size + local.checks().size)).toEqual([0, 0, 1])
 })
 
 test('after a change of the default, a saved registration stays, and is named', async () => {
@@ -52,9 +52,9 @@ test('after a change of the default, a saved registration stays, and is named', 
   const before = await agentWorld('default_namespace = "dev"', { dataDir })
   await before.register('dev')
   await before.stop()
-  const { formerDefault, memberships } = await agentWorld('default_namespace = "prod"', { dataDir })
+  const { formerDefault, locals } = await agentWorld('default_namespace = "prod"', { dataDir })
   expect(formerDefault.conditions()).toMatchObject([{ message: expect.stringContaining('"web" in dev') }])
-  expect(memberships.get('prod')?.services().size).toBe(0)
+  expect(locals.get('prod')?.services().size).toBe(0)
 })
 
 test('deleted namespaces take no share of the cache', async () => {
@@ -72,7 +72,7 @@ test('the limit on namespaces stops neither a start, a reload nor the clean-up a
   const agent = await agentWorld(serviceIn('prod'), { dataDir })
   await agent.reload(serviceIn('beta'))
   agent.requestSync('dev')
-  expect(agent.memberships.names().slice(-2)).toEqual(['beta', 'dev'])
+  expect(agent.locals.names().slice(-2)).toEqual(['beta', 'dev'])
   await agent.register('dev')
   await expect(agent.register('more')).rejects.toThrow('deregister those of deleted namespaces')
 })

@@ -1,4 +1,4 @@
-/** An agent joins a namespace with the first registration or session that a caller is allowed to make there. */
+/** An agent becomes a node in a namespace with the first registration or session that a caller is allowed to make there. */
 import type { LocalServices } from '../../agent/local/local-services.ts'
 import type { Clock } from '../../base/clock.ts'
 import { pause } from '../../base/pause.ts'
@@ -9,17 +9,17 @@ import type { ApiReply } from '../../ports/request.ts'
 import type { ClassifiedHandler, ClassifiedRequest } from '../../ports/route.ts'
 import { foldCase } from '../../state/topics.ts'
 import { refuseMesh } from '../api/rules.ts'
-import type { Memberships } from './memberships.ts'
+import type { LocalNamespaces } from './local-namespaces.ts'
 
-/** Empty until the agent has joined. Handlers check permissions before they register, so a refused caller joins nothing. */
-export function localAgentIn(memberships: Pick<Memberships, 'get' | 'join'>, name: string): LocalAgent {
-  const local = (): LocalServices | undefined => memberships.get(name)
+/** Empty until the first registration. Handlers check permissions before they register, so a refused caller opens nothing. */
+export function localAgentIn(locals: Pick<LocalNamespaces, 'get' | 'open'>, name: string): LocalAgent {
+  const local = (): LocalServices | undefined => locals.get(name)
   return {
     async registerService(service, checks, replaceChecks, token, sidecar) {
       refuseMesh(sidecar?.service ?? service, name)
-      await (local() ?? (await memberships.join(name))).registerService(service, checks, replaceChecks, token)
+      await (local() ?? (await locals.open(name))).registerService(service, checks, replaceChecks, token)
     },
-    registerCheck: async (...given) => (local() ?? (await memberships.join(name))).registerCheck(...given),
+    registerCheck: async (...given) => (local() ?? (await locals.open(name))).registerCheck(...given),
     services: () => local()?.services() ?? new Map(),
     checks: () => local()?.checks() ?? new Map(),
     denials: () => local()?.denials() ?? new Map(),
@@ -37,7 +37,7 @@ export function localAgentIn(memberships: Pick<Memberships, 'get' | 'join'>, nam
 }
 
 interface SessionParts {
-  readonly join: () => Promise<LocalServices>
+  readonly open: () => Promise<LocalServices>
   readonly nodeName: string
   readonly clock: Clock
 }
@@ -45,16 +45,19 @@ interface SessionParts {
 /** The leader adds `serfHealth` one commit after the agent has added its node. */
 const retryDelaysMs = [10, 50, 250, 1_000]
 
-/** A server that misses the node has already checked the caller's permission, and has created nothing. */
+/**
+ * Tries the request before it adds the node, or a caller without any right could add this host to prod. If the
+ * server only misses the node, it has accepted the token and created nothing, so the request can be repeated.
+ */
 export async function createSession(
-  { join, nodeName, clock }: SessionParts,
+  { open, nodeName, clock }: SessionParts,
   next: ClassifiedHandler,
   request: ClassifiedRequest,
 ): Promise<ApiReply> {
   let reply = await next(request)
   if (!lacksNode(reply) || foldCase(readSession(request.body).node ?? nodeName) !== foldCase(nodeName))
     return reply
-  await (await join()).syncAll()
+  await (await open()).syncAll()
   for (const delayMs of retryDelaysMs) {
     await pause(clock, delayMs, request.cancellation)
     if (!request.cancellation.cancelled) reply = await next(request)
