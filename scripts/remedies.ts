@@ -68,6 +68,10 @@ export const remedies: Readonly<Record<FailureCode, string>> = {
     'Name the same namespace in the path, `?ns`, the header and the body, or name it only once.',
   'namespace.unsupported':
     'Use the namespace `default` for this request, or update the agent that the message names.',
+  'namespace.required':
+    'The agent has `strict_namespaces`. Name the namespace, or use its port in `namespace_listeners`.',
+  'namespace.not-served':
+    'This port serves one namespace. Leave the other name out, or use a port that serves it.',
   'namespace.not-empty':
     'Nothing was changed. Repeat the request with `?force` or `-force` if the data may be lost.',
   'namespace.production':

@@ -15,6 +15,7 @@ const sections: readonly (readonly [title: string, keys: RegExp])[] = [
     'Identity and addresses',
     /^(node_|advertise_addr|addresses\.|ports\.|serf_[lw]an$|tagged_|translate_|unix_|primary_|acl_datacenter)/,
   ],
+  ['Ports for namespaces', /^(namespace_listeners|strict_namespaces)/],
   ['Joining and leaving', /join|^retry_|^leave_|^skip_leave|^bootstrap$|^bootstrap_snapshot/],
   ['Gossip', /^(encrypt_|disable_keyring|serf_|gossip_|(advertise_)?reconnect_|disable_coord)/],
   ['DNS', /^(domain|alt_domain|recursors|dns_config\..*)$/],

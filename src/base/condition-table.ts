@@ -162,12 +162,16 @@ export const conditionTable = {
     'Delete data, or give the named server more memory or disk space',
   ),
   'namespace-missing': action(
-    "The agent's default namespace, or one in which it has services, does not exist. Nobody can discover them",
+    "The agent's default namespace, or one in which it has services or a listener, does not exist. Nobody can discover those services",
     'Create the namespace, correct its name, or deregister the services',
   ),
   'namespace-changed': action(
     '`default_namespace` has changed, and services from the API are still registered in the former one, where they get traffic',
     'Deregister them there with `services deregister -namespace=OLD`',
+  ),
+  'namespace-refused': notice(
+    'In the last ten minutes, a port has refused a caller for its namespace, or would have without the trial',
+    "Give the caller its namespace, or that namespace's listener. The agent's log names more callers",
   ),
   'namespace-near-limit': action(
     'A namespace has reached 80% of its size limit',

@@ -182,6 +182,8 @@ export const failures = {
   },
   'namespace.conflict': { status: 400, say: (d: { reason: string }) => d.reason },
   'namespace.unsupported': { status: 400, say: (d: { reason: string }) => d.reason },
+  'namespace.required': { status: 400, say: (d: { reason: string }) => d.reason },
+  'namespace.not-served': { status: 400, say: (d: { reason: string }) => d.reason },
   'namespace.not-empty': { status: 409, say: (d: { reason: string }) => d.reason },
   'namespace.production': { status: 409, say: (d: { reason: string }) => d.reason },
   'limits.state-quota': { status: 507, say: (d: { reason: string }) => `state quota exceeded: ${d.reason}` },

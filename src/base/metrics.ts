@@ -187,6 +187,10 @@ export const coreMetrics = {
   'dns.query': { kind: 'sample', help: 'Time to answer a DNS query, including recursors' },
   'dns.domain_query': { kind: 'sample', help: 'Time to answer a DNS query for a name' },
   'dns.ptr_query': { kind: 'sample', help: 'Time to answer a reverse lookup (PTR)' },
+  'namespace.refused': {
+    kind: 'counter',
+    help: 'Requests, DNS queries and gRPC channels that a port has refused for their namespace, or would have without the trial',
+  },
   'dns.failed': { kind: 'counter', help: 'DNS queries that were not answered in time (SERVFAIL)' },
   'dns.answers': { kind: 'gauge', help: 'DNS answers in the cache' },
   'dns.followed': {

@@ -16,6 +16,7 @@ import type { AgentConfig } from '../config/config.ts'
 import type { Limits } from '../config/limits.ts'
 import { features, metricTable } from '../features/features.ts'
 import { AgentFollowMonitor } from '../follow/monitor.ts'
+import { Refusals } from '../namespaces/agent/refusals.ts'
 import { scopeOpener, type OpenScope } from '../namespaces/scope.ts'
 import type { Tools } from '../ports/tools.ts'
 
@@ -45,6 +46,8 @@ export interface Basics extends Pick<Launch, 'config' | 'reload'> {
   readonly network: Network
   readonly routes: RouteTable
   readonly openScope: OpenScope
+  /** What the namespace guard has refused, at any port. */
+  readonly refusals: Refusals
 }
 
 export async function openBasics({ config, log, reload }: Launch, shutdown: Shutdown): Promise<Basics> {
@@ -54,6 +57,8 @@ export async function openBasics({ config, log, reload }: Launch, shutdown: Shut
   const lifecycle = new Lifecycle(shutdown, tools)
   for (const warning of checkNodeInternals()) log.warn(warning)
   const resources = watchResources(config, tools, shutdown)
+  const refusals = new Refusals(tools)
+  resources.conditions.add(() => refusals.conditions())
   return {
     config,
     reload,
@@ -67,6 +72,7 @@ export async function openBasics({ config, log, reload }: Launch, shutdown: Shut
     network: await openNetwork({ config, nodeId, tools }, shutdown),
     routes: new RouteTable(features.flatMap((feature) => feature.routes ?? [])),
     openScope: scopeOpener(tools, resources.conditions),
+    refusals,
   }
 }
 

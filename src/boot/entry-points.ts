@@ -57,6 +57,7 @@ export async function openEntryPoints(parts: Parts, shutdown: Shutdown): Promise
     locals,
     probe,
     formerDefault,
+    refusals: basics.refusals,
     uncached: withoutView.selected,
     clusterServicesIn: hasClusterServices ? role.registry : undefined,
   })

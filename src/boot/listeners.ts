@@ -7,6 +7,7 @@ import { Listeners } from '../base/listeners.ts'
 import type { Shutdown } from '../base/shutdown.ts'
 import { stopAll } from '../base/stop.ts'
 import type { AgentConfig } from '../config/config.ts'
+import { listenersFor } from '../config/namespace-listeners.ts'
 import { startDns } from '../dns/index.ts'
 import type { DnsObserver } from '../dns/responder.ts'
 import type { SourceParts } from '../dns/source.ts'
@@ -141,12 +142,11 @@ function serveDns({
       handler,
       access,
       observer,
+      onRefusal: (name, sender, rule) => basics.refusals.note(`DNS ${name}`, sender, rule),
+      listeners: listenersFor(config.namespaceListeners, 'dns'),
       declaredNames: declared.flatMap(({ dnsNames }) => dnsNames ?? []),
       openSource: (...given) =>
-        openSources<ViewContent>(
-          { agentDefault: config.defaultNamespace, views, partsOf, uncached },
-          ...given,
-        ),
+        openSources<ViewContent>({ rule: config.portRule, views, partsOf, uncached }, ...given),
     },
     config.dns,
     config.datacenter,

@@ -5,6 +5,7 @@ import { formatDurationMs, parseDurationMs } from '../base/duration.ts'
 import { readWords } from './addresses.ts'
 import { oneOf } from './converters.ts'
 import { hostsIn, optionalPort, translateWanAddrs } from './listeners.ts'
+import { listenersFor, namespaceListenersSetting } from './namespace-listeners.ts'
 import type { Resolver } from './resolver.ts'
 import { rule, setting, type Resolved } from './setting.ts'
 
@@ -262,9 +263,14 @@ function recursors(texts: readonly string[], resolver: Resolver): readonly Addre
       return []
     })
   })
+  const places = [
+    ...own.hosts.map((each) => ({ host: each, port: own.port })),
+    ...listenersFor(resolver.get(namespaceListenersSetting), 'dns'),
+  ]
   return found.filter((address) => {
-    const isOwn =
-      address.port === own.port && own.hosts.some((each) => each === address.host || isAnyAddress(each))
+    const isOwn = places.some(
+      (each) => each.port === address.port && (each.host === address.host || isAnyAddress(each.host)),
+    )
     if (isOwn) warnings.push(`recursors: ${formatAddress(address)} is this agent itself; ignored`)
     return !isOwn
   })

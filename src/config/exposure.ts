@@ -1,7 +1,8 @@
 /** Determines who can use this agent according to its configuration, and what may be open by mistake. */
-import { formatAddress, isAnyAddress } from '../base/net/address.ts'
+import { formatAddress, isAnyAddress, type Address } from '../base/net/address.ts'
 import { isLoopback, isPrivate } from './addresses.ts'
 import type { AgentConfig } from './config.ts'
+import { listenersFor } from './namespace-listeners.ts'
 import { describeServerPort } from './server-port.ts'
 
 /** Whether requests without a token are denied. */
@@ -12,15 +13,13 @@ const isOpen = (host: string): boolean => !isLoopback(host)
 const isPublic = (host: string): boolean => isOpen(host) && (isAnyAddress(host) || !isPrivate({ ip: host }))
 
 /** A phrase for each port, shown when the agent starts. */
-export function describeHttp(config: AgentConfig): string {
-  const { clientHosts } = config
-  return `${clientHosts.some(isOpen) ? callers(config) : 'only for this host'}, not encrypted`
+export function describeHttp(config: AgentConfig, hosts: readonly string[] = config.clientHosts): string {
+  return `${hosts.some(isOpen) ? callers(config) : 'only for this host'}, not encrypted`
 }
 
-export function describeHttps(config: AgentConfig): string {
-  const { httpsHosts, tls } = config
-  if (tls.https.verifyIncoming) return 'for clients with a certificate, encrypted'
-  return `${httpsHosts.some(isOpen) ? callers(config) : 'only for this host'}, encrypted`
+export function describeHttps(config: AgentConfig, hosts: readonly string[] = config.httpsHosts): string {
+  if (config.tls.https.verifyIncoming) return 'for clients with a certificate, encrypted'
+  return `${hosts.some(isOpen) ? callers(config) : 'only for this host'}, encrypted`
 }
 
 export function describeServer(config: AgentConfig): string {
@@ -36,28 +35,36 @@ export function dangersOf(config: AgentConfig): string[] {
   return [...openApi(config), ...foreignPrograms(config), ...weakTls(config), ...openServerPort(config)]
 }
 
-function openApi(config: AgentConfig): string[] {
-  const { clientHosts, httpsHosts, ports, tls } = config
-  if (needsToken(config)) return []
-  const { verifyIncoming } = tls.https
-  const places = [
-    ...clientHosts.filter(isPublic).map((host) => formatAddress({ host, port: ports.http })),
-    ...(verifyIncoming ? [] : httpsHosts)
-      .filter(isPublic)
-      .map((host) => formatAddress({ host, port: ports.https })),
+function addressesOf(config: AgentConfig, protocol: 'http' | 'https'): readonly Address[] {
+  const hosts = protocol === 'http' ? config.clientHosts : config.httpsHosts
+  return [
+    ...hosts.map((host) => ({ host, port: config.ports[protocol] })),
+    ...listenersFor(config.namespaceListeners, protocol),
   ]
-  const open = clientHosts.filter(isOpen).map((host) => formatAddress({ host, port: ports.http }))
+}
+
+function openApi(config: AgentConfig): string[] {
+  if (needsToken(config)) return []
+  const { verifyIncoming } = config.tls.https
+  const [plain, secure] = [addressesOf(config, 'http'), addressesOf(config, 'https')]
+  const places = [...plain, ...(verifyIncoming ? [] : secure)]
+    .filter(({ host }) => isPublic(host))
+    .map(formatAddress)
+  const open = plain.filter(({ host }) => isOpen(host)).map(formatAddress)
+  const andListeners = config.namespaceListeners.some(({ host }) => isOpen(host))
+    ? ' and namespace_listeners'
+    : ''
   return [
     ...(places.length > 0
       ? [
           `anyone who can connect to ${places.join(' or ')} can read and change everything: enable access ` +
-            'control (acl), or set client_addr to an address that only trusted hosts can reach',
+            `control (acl), or set client_addr${andListeners} to an address that only trusted hosts can reach`,
         ]
       : []),
-    ...(httpsHosts.length > 0 && verifyIncoming && open.length > 0
+    ...(secure.length > 0 && verifyIncoming && open.length > 0
       ? [
           `tls.https.verify_incoming does not protect plain HTTP on ${open.join(' and ')}: set ports.http to -1, ` +
-            'or addresses.http to 127.0.0.1',
+            `or addresses.http${andListeners} to 127.0.0.1`,
         ]
       : []),
   ]
@@ -83,8 +90,9 @@ function foreignPrograms(config: AgentConfig): string[] {
   ]
 }
 
-function weakTls({ tls, httpsHosts }: AgentConfig): string[] {
-  const used = [tls.internalRpc, ...(httpsHosts.length > 0 ? [tls.https] : [])]
+function weakTls(config: AgentConfig): string[] {
+  const { tls } = config
+  const used = [tls.internalRpc, ...(addressesOf(config, 'https').length > 0 ? [tls.https] : [])]
   if (!used.some(({ minVersion }) => minVersion === 'TLSv1' || minVersion === 'TLSv1.1')) return []
   return ['tls_min_version allows versions of TLS that are no longer secure: set it to TLSv1_2, or remove it']
 }

@@ -1,7 +1,7 @@
-/** The namespace of whatever names none. */
-import { defaultNamespace, namespaceFault } from '../base/rules/namespace.ts'
+/** Which namespaces the agent's ordinary ports serve. */
+import { defaultNamespace, namespaceFault, type PortRule } from '../base/rules/namespace.ts'
 import type { Resolver } from './resolver.ts'
-import { setting } from './setting.ts'
+import { rule, setting } from './setting.ts'
 
 export const defaultNamespaceSetting = setting('default_namespace', {
   kind: 'text',
@@ -16,3 +16,28 @@ export const defaultNamespaceSetting = setting('default_namespace', {
     return name
   },
 })
+
+export const portRuleSetting = rule(
+  {
+    isStrict: setting('strict_namespaces', {
+      kind: 'boolean',
+      help: 'The ordinary ports serve only `default_namespace`. If that is not set, they refuse what names no namespace',
+    }),
+    isTried: setting('strict_namespaces_trial', {
+      kind: 'boolean',
+      help: 'Report what `strict_namespaces` would refuse, while that is off',
+    }),
+  },
+  ({ isStrict, isTried }, resolver): PortRule => {
+    const guarded = resolver.given(defaultNamespaceSetting) ? 'fixed' : 'naming'
+    return {
+      kind: isStrict || isTried ? guarded : 'open',
+      namespace: resolver.get(defaultNamespaceSetting),
+      isTrial: isTried && !isStrict,
+    }
+  },
+  {
+    debug: ({ kind, isTrial }) =>
+      kind === 'open' ? {} : { StrictNamespaces: !isTrial, StrictNamespacesTrial: isTrial },
+  },
+)

@@ -1,5 +1,6 @@
 /** Settings for the role and the identity of this agent, and for its process. */
-import { defaultNamespaceSetting } from './namespace.ts'
+import { namespaceListenersSetting } from './namespace-listeners.ts'
+import { defaultNamespaceSetting, portRuleSetting } from './namespace.ts'
 import { labelFault } from '../base/rules/dns-label.ts'
 import { metadataFault, metadataPairsMax } from '../base/rules/metadata.ts'
 import { isUuid } from '../base/rules/uuid.ts'
@@ -72,6 +73,9 @@ export const aclDatacenter = setting('acl_datacenter', {
 export const nodeSettings = {
   server,
   defaultNamespace: defaultNamespaceSetting,
+  /** That of the ordinary ports. */
+  portRule: portRuleSetting,
+  namespaceListeners: namespaceListenersSetting,
   /** A single server in memory, without a data directory. */
   dev: rule({}, (_, { dev }) => dev, { debug: 'DevMode' }),
   /** 0: never bootstrap; 1: form a cluster alone. */

@@ -57,6 +57,11 @@ function checkPorts({ problems }: Resolver, config: AgentConfig): void {
     ...(wan ? [['Serf WAN', wan.bindHost, wan.port] as [string, string, number]] : []),
     ...clientHosts.map((host): [string, string, number] => ['HTTP', host, ports.http]),
     ...httpsHosts.map((host): [string, string, number] => ['HTTPS', host, ports.https]),
+    ...config.namespaceListeners.map(({ namespace, protocol, host, port }): [string, string, number] => [
+      `namespace_listeners (${namespace}, ${protocol})`,
+      host,
+      port,
+    ]),
   ]
   for (const [what, host, port] of listeners) {
     const address = formatAddress({ host, port })

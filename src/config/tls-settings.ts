@@ -4,6 +4,7 @@ import { serverName } from '../rpc/agent-name.ts'
 import { readAddresses } from './addresses.ts'
 import { domain } from './dns.ts'
 import { ports } from './listeners.ts'
+import { listenersFor, namespaceListenersSetting } from './namespace-listeners.ts'
 import { datacenter, server } from './node.ts'
 import type { Resolver } from './resolver.ts'
 import { rule, setting, type DebugFields, type Resolved, type Setting } from './setting.ts'
@@ -222,7 +223,9 @@ function autoEncrypt(values: Resolved<typeof autoEncryptSettings>, resolver: Res
       'auto_encrypt.allow_tls can only be used on a server. A client gets a certificate with auto_encrypt.tls',
     )
   }
-  const lacksCertificate = resolver.get(ports.https) > 0 && !resolver.get(https).certFile
+  const servesHttps =
+    resolver.get(ports.https) > 0 || listenersFor(resolver.get(namespaceListenersSetting), 'https').length > 0
+  const lacksCertificate = servesHttps && !resolver.get(https).certFile
   return { ...values, forHttps: values.tls && (lacksCertificate || resolver.get(useAutoCert)) }
 }
 

@@ -2,6 +2,7 @@
 import { DEFAULT_CIPHERS } from 'node:tls'
 import type { TlsVersion } from '../ports/tls.ts'
 import type { AgentConfig } from './config.ts'
+import { listenersFor } from './namespace-listeners.ts'
 import type { Resolver } from './resolver.ts'
 import type { Resolved } from './setting.ts'
 import type { TlsBlock, tlsSettings } from './tls-settings.ts'
@@ -55,14 +56,14 @@ export const tlsFilesOf = (config: TlsConfig): string[] =>
     .filter((path) => path !== undefined)
 
 /** Checks that the rules fit together, and fit the role of this agent. */
-export function checkTls(resolver: Resolver, { tls, server, ports }: AgentConfig): void {
+export function checkTls(resolver: Resolver, { tls, server, ports, namespaceListeners }: AgentConfig): void {
   const { internalRpc, https, autoEncrypt } = tls
-  const servesHttps = ports.https > 0
+  const servesHttps = ports.https > 0 || listenersFor(namespaceListeners, 'https').length > 0
   checkTrust(resolver, 'internal_rpc', internalRpc, autoEncrypt)
   if (servesHttps) checkTrust(resolver, 'https', https, autoEncrypt)
   if (servesHttps && !https.certFile && !autoEncrypt.tls) {
     resolver.warnings.push(
-      'ports.https is set, but there is no certificate: no client can connect there. Set cert_file and key_file ' +
+      `${ports.https > 0 ? 'ports.https' : 'https in namespace_listeners'} is set, but there is no certificate: no client can connect there. Set cert_file and key_file ` +
         "in tls.https or tls.defaults; 'proconsul tls cert create -server' makes them",
     )
   }

@@ -5,6 +5,7 @@ import { InvariantViolation } from '../base/invariant.ts'
 import type { Logger } from '../base/logger.ts'
 import type { Meter, Metrics } from '../base/metrics.ts'
 import type { Random } from '../base/random.ts'
+import type { PortRule } from '../base/rules/namespace.ts'
 import { withTimeout } from '../base/timeout.ts'
 import { resolveExternalNames } from './answer/external-names.ts'
 import { chooseOne, type Answer, type QueriedName } from './answer/answer.ts'
@@ -26,6 +27,7 @@ export type DnsObserver = (sought: QueriedName, sender: string, nowMs: number) =
 
 export interface ResponderParts {
   readonly observer?: DnsObserver | undefined
+  readonly onRefusal?: ((name: string, sender: string, rule: PortRule) => void) | undefined
   readonly directory: Directory
   readonly declaredNames?: readonly DeclaredName[] | undefined
   readonly freshnessOf: (settings: DnsConfig) => Freshness
@@ -70,7 +72,10 @@ export class Responder {
     this.#nameTimes = metrics.meter('dns.domain_query')
     this.#addressTimes = metrics.meter('dns.ptr_query')
     this.#failures = metrics.meter('dns.failed')
-    metrics.gauge('dns.answers', () => this.#current.answers.size)
+  }
+
+  get cachedAnswers(): number {
+    return this.#current.answers.size
   }
 
   /** Applies new settings. */
@@ -104,12 +109,11 @@ export class Responder {
     if (code !== rcode.none) return composer.refuse(packet, code, question)
     const { name, type } = question
     const answer = answers.get(name, type) ?? (this.#pace.isBusy ? undefined : this.#lookUp(question).answer)
-    // For external names, the age of our state does not matter.
     const isSure = freshness.isFresh() && !this.#parts.rights?.pending
-    if (answer !== foreignAnswer && !isSure) return 'later'
+    if (!isSure && !this.#needsNoState(answer)) return 'later'
     if (!answer || answer.isForCaller || (recursor && isUnfinished(answer))) return 'later'
     const reply = this.#compose(packet, question, answer, isTcp)
-    if (answer.sought) this.#parts.observer?.(answer.sought, sender, beganMs)
+    this.#observe(answer, sender, beganMs)
     this.#measure(type, beganMs)
     return reply
   }
@@ -125,6 +129,17 @@ export class Responder {
     if (reply) return reply
     this.#failures.add(1)
     return this.#current.composer.refuse(packet, rcode.serverFailure, question)
+  }
+
+  /** For external and refused names, the age of our state does not matter. */
+  #needsNoState(answer: Answer | undefined): boolean {
+    return answer === foreignAnswer || (answer?.refused !== undefined && !this.#parts.directory.rule?.isTrial)
+  }
+
+  #observe({ sought, refused }: Answer, sender: string, nowMs: number): void {
+    const { observer, onRefusal, directory } = this.#parts
+    if (sought) observer?.(sought, sender, nowMs)
+    if (refused !== undefined && directory.rule) onRefusal?.(refused, sender, directory.rule)
   }
 
   #measure(type: number, beganMs: number): void {
@@ -150,7 +165,7 @@ export class Responder {
       const known = this.#findFresh(packet, question, sender)
       const answer = await (recursor && isReverse(question.name) ? this.#findInTime(known) : known)
       if (!answer) return undefined
-      if (answer.sought) this.#parts.observer?.(answer.sought, sender, this.#parts.clock.nowMs())
+      this.#observe(answer, sender, this.#parts.clock.nowMs())
       if (!recursor || !isUnfinished(answer)) return this.#compose(packet, question, answer, isTcp)
       if (answer.isForRecursors) return await recursor.ask(packet, isTcp)
       const chosen = chooseOne(answer, this.#parts.random)
@@ -172,7 +187,8 @@ export class Responder {
       await this.#pace.wait()
       if (this.#parts.clock.nowMs() > deadlineMs) return undefined
     }
-    if (this.#lookUp(question).answer === foreignAnswer) return foreignAnswer
+    const { answer } = this.#lookUp(question)
+    if (this.#needsNoState(answer)) return answer
     const pending = this.#parts.rights?.pending
     if (pending && !(await this.#inTime(pending.then(() => true)))) return undefined
     if (!freshness.isFresh() && !(await this.#inTime(freshness.refresh().then(() => true)))) return undefined

@@ -26,6 +26,8 @@ export interface SourceParts extends Tools {
 }
 
 export interface Source extends Pick<ResponderParts, 'directory' | 'freshnessOf' | 'rights'> {
+  /** The directory for the listener of a namespace. */
+  forListener?(namespace: string): ResponderParts['directory']
   reconfigure(config: DnsConfig): void
   conditions(): readonly Condition[]
   stop(): void

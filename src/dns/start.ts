@@ -1,15 +1,19 @@
 /** Starts the DNS server of an agent on all configured addresses. */
 import type { DnsConfig } from '../config/dns.ts'
 import type { Condition } from '../base/condition.ts'
+import { invariant } from '../base/invariant.ts'
+import { blameListener } from '../base/net/listener-failure.ts'
+import type { Address } from '../base/net/address.ts'
 import type { DeclaredName } from './declared-name.ts'
 import { openBatch } from './sockets/batch.ts'
 import { serveTcp } from './sockets/tcp.ts'
 import { UdpHosts } from './sockets/udp-hosts.ts'
-import { Responder, type DnsObserver } from './responder.ts'
+import { Responder, type ResponderParts } from './responder.ts'
 import { openSource, type SourceParts } from './source.ts'
 
-export interface DnsParts extends SourceParts {
-  readonly observer?: DnsObserver | undefined
+export interface DnsParts extends SourceParts, Pick<ResponderParts, 'observer' | 'onRefusal'> {
+  /** Further addresses, each for one namespace. */
+  readonly listeners?: readonly (Address & { readonly namespace: string })[]
   /** The names that features add. */
   readonly declaredNames: readonly DeclaredName[]
   /** Replaces the source with one for all namespaces. */
@@ -26,27 +30,47 @@ export interface RunningDns {
 /** Rejects with `agent.cannot-start` if an address is in use. */
 export async function startDns(parts: DnsParts, config: DnsConfig, datacenter: string): Promise<RunningDns> {
   const { hosts, port } = config
-  if (port === undefined)
+  const { listeners = [] } = parts
+  if (port === undefined && listeners.length === 0)
     return { reconfigure: () => {}, conditions: () => [], stop: () => Promise.resolve() }
   const endings: (() => void | Promise<void>)[] = []
   const stop = async (): Promise<void> => {
     for (const end of endings.toReversed()) await end()
   }
   const log = parts.log.child({ area: 'dns' })
-  const source = (parts.openSource ?? openSource)(parts, config, () => responder.forget())
-  endings.push(() => source.stop())
-  const responder: Responder = new Responder(
-    { ...parts, ...source, log, wallNowMs: Date.now },
-    config,
-    datacenter,
+  // The same name means something else at each listener, so each has its own responder and cached answers.
+  const responders: Responder[] = []
+  const source = (parts.openSource ?? openSource)(parts, config, () =>
+    responders.forEach((each) => each.forget()),
   )
-  const serving = { responder, log, clock: parts.clock, batch: await openBatch(log) }
+  endings.push(() => source.stop())
+  parts.metrics.gauge('dns.answers', () => responders.reduce((sum, each) => sum + each.cachedAnswers, 0))
+  const batch = await openBatch(log)
+  const responderFor = (directory: ResponderParts['directory']): Responder => {
+    const { freshnessOf, rights } = source
+    const responder = new Responder(
+      { ...parts, directory, freshnessOf, rights, log, wallNowMs: Date.now },
+      config,
+      datacenter,
+    )
+    responders.push(responder)
+    return responder
+  }
+  const serve = async (responder: Responder, address: Address): Promise<void> => {
+    const serving = { responder, log, clock: parts.clock, batch }
+    endings.push(await serveTcp(serving, address))
+    const udp = new UdpHosts(serving, address)
+    endings.push(() => udp.stop())
+    await udp.open()
+  }
   try {
-    for (const host of hosts) {
-      endings.push(await serveTcp(serving, { host, port }))
-      const udp = new UdpHosts(serving, { host, port })
-      endings.push(() => udp.stop())
-      await udp.open()
+    const ordinary = responderFor(source.directory)
+    if (port !== undefined) for (const host of hosts) await serve(ordinary, { host, port })
+    for (const [namespace, own] of Map.groupBy(listeners, (each) => each.namespace)) {
+      invariant(source.forListener, 'listeners have a source for all namespaces')
+      const responder = responderFor(source.forListener(namespace))
+      for (const each of own)
+        await serve(responder, each).catch((error: unknown) => blameListener(each, error))
     }
   } catch (error) {
     await stop()
@@ -54,7 +78,7 @@ export async function startDns(parts: DnsParts, config: DnsConfig, datacenter: s
   }
   const reconfigure = (next: DnsConfig): void => {
     source.reconfigure(next)
-    responder.reconfigure(next)
+    for (const responder of responders) responder.reconfigure(next)
   }
   return { stop, reconfigure, conditions: () => source.conditions() }
 }

@@ -1,4 +1,5 @@
 /** An API request is plain data, so it can be handled here or sent to another agent unchanged. */
+import type { PortRule } from '../base/rules/namespace.ts'
 import type { PeerCertificate } from 'node:tls'
 import { Cancellation } from '../base/cancellation.ts'
 import { codeHeader, codeOf } from '../base/error-code.ts'
@@ -40,6 +41,8 @@ export interface ApiRequest {
   readonly caller?: Caller | undefined
   /** The agent reads this for a local application, in a watch or for xDS. It is not passed on to other agents. */
   readonly isForProgram?: true
+  /** The rule of the namespace listener that received it. It is not passed on to other agents. */
+  readonly listener?: PortRule
   /** On a server: the agent that sent the request. It is not passed on to other agents. */
   readonly peer?: Peer
   /** On a server: an HTTP thread wants to cache the response. It is not passed on to other agents. */

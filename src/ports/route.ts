@@ -100,6 +100,10 @@ export interface RouteFacts {
    * - `unless-existing`: the same, but it ignores an unknown name, as it did before namespaces.
    */
   readonly namespaces?: 'each' | 'default-only' | 'shared' | 'unless-named' | 'unless-existing'
+  /** A shared write that applications need, such as a login. Namespace listeners refuse all other shared writes. */
+  readonly isForPrograms?: boolean
+  /** A shared write that can harm every namespace. At these kinds of strict port, its caller must name `default`. */
+  readonly needsDefaultAt?: readonly ('fixed' | 'naming')[]
   /** The objects in the body whose `Namespace` chooses, as paths such as `Service.Check`. Empty is the body itself. */
   readonly namespaceIn?: readonly string[]
   /**

@@ -53,6 +53,7 @@ interface Sources {
   readonly freshness?: Freshness
   readonly metrics?: Metrics
   readonly rights?: NameRights
+  readonly onRefusal?: (name: string) => void
 }
 
 /** Answers DNS queries from the state of a server, or from another directory, without sockets. */
@@ -68,7 +69,15 @@ export function dnsWorld(config: Partial<DnsConfig> = {}, sources: Sources = {})
   const near = new StateDirectory(world.registry.state, world.clock)
   const { directory = new CombinedDirectory(near, far, () => true) } = sources
   const responder = new Responder(
-    { ...parts, directory, freshnessOf: () => freshness, metrics, log: silentLogger, rights },
+    {
+      ...parts,
+      directory,
+      freshnessOf: () => freshness,
+      metrics,
+      log: silentLogger,
+      rights,
+      onRefusal: sources.onRefusal,
+    },
     settings,
     'dc1',
   )

@@ -1,6 +1,5 @@
 /** Malformed and malicious packets. `PACKETS=1000000 npm test -- unit hostile` takes a minute. */
 import { expect, test } from 'vitest'
-import { silentMetrics } from '../../src/base/metrics.ts'
 import { seededRandom } from '../../src/base/random.ts'
 import { decodeReply, encodeQuestion, typeNumbers, type TypeName } from '../support/dns-client.ts'
 import { dnsWorld } from './dns-world.ts'
@@ -63,14 +62,7 @@ const kinds: readonly (() => Buffer)[] = [
 ]
 
 test('no packet causes an exception, a malformed reply, or one that is too long for its query', async () => {
-  let answersKept = (): number => Number.NaN
-  const metrics = {
-    ...silentMetrics,
-    gauge(name: string, read: () => number) {
-      if (name === 'dns.answers') answersKept = read
-    },
-  }
-  const { responder, register } = dnsWorld({}, { metrics })
+  const { responder, register } = dnsWorld()
   for (let at = 1; at <= 40; at++)
     await register({ Node: `node-${at}`, Address: `10.0.0.${at}`, Service: { Service: 'web', Port: at } })
   const codes = new Set<number>()
@@ -88,7 +80,7 @@ test('no packet causes an exception, a malformed reply, or one that is too long 
     if (reply.length > most) throw wrong(`${reply.length} octets with code ${code}`)
   }
   expect(codes).toEqual(new Set([0, 1, 3, 4, 5]))
-  expect(answersKept()).toBeLessThan(30_000)
+  expect(responder.cachedAnswers).toBeLessThan(30_000)
 }, 600_000)
 
 test('ten equal instances come first equally often', async () => {

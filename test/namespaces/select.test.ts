@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { jsonReply } from '../../src/api/replies.ts'
-import { splitNamespacePrefix } from '../../src/base/rules/namespace.ts'
+import { openPort, splitNamespacePrefix } from '../../src/base/rules/namespace.ts'
 import { selectNamespace } from '../../src/namespaces/api/select.ts'
 import { apiRequest, type ApiRequest } from '../../src/ports/request.ts'
 import { classify } from '../support/routes.ts'
@@ -11,7 +11,12 @@ async function select(agentDefault: string, line: string, body = '', header?: st
   let passed: ApiRequest | undefined
   const next = async (request: ApiRequest) => ((passed = request), jsonReply(true))
   const handler = selectNamespace(
-    { agentDefault, handle: (_, request) => next(request), mayExist: async (name) => name === 'dev' },
+    {
+      rule: openPort(agentDefault),
+      onRefusal: () => expect.unreachable(),
+      handle: (_, request) => next(request),
+      mayExist: async (name) => name === 'dev',
+    },
     next,
   )
   const headers = header === undefined ? {} : { 'x-consul-namespace': header }

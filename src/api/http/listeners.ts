@@ -1,6 +1,8 @@
 /** Starts a listener on every address and socket that the configuration names. */
 import type { Socket } from 'node:net'
 import { ClientConnections } from '../../base/net/client-connections.ts'
+import { blameListener } from '../../base/net/listener-failure.ts'
+import { fixedPort } from '../../base/rules/namespace.ts'
 import type { Shutdown } from '../../base/shutdown.ts'
 import type { AgentConfig } from '../../config/config.ts'
 import type { Tools } from '../../ports/tools.ts'
@@ -26,7 +28,7 @@ interface Parts extends Pick<ListenerParts, 'handler' | 'audit'>, Pick<Tools, 'c
 
 type Settings = Pick<
   AgentConfig,
-  'server' | 'clientHosts' | 'httpsHosts' | 'ports' | 'http' | 'limits' | 'ui' | 'acl'
+  'server' | 'clientHosts' | 'httpsHosts' | 'ports' | 'http' | 'limits' | 'ui' | 'acl' | 'namespaceListeners'
 >
 
 export async function startListeners(parts: Parts, config: Settings, shutdown: Shutdown): Promise<void> {
@@ -64,6 +66,22 @@ export async function startListeners(parts: Parts, config: Settings, shutdown: S
       threads && 'host' in place ? (socket: Socket) => threads.handOver(socket, 'tls' in place) : undefined
     const settings = { ...place, bodyBytesMax, rules, clients, handOver }
     listeners.push(await startListener({ handler, routes, audit, ...(ui && { ui }) }, settings))
+  }
+  // These stay on the main thread. A thread's cache cannot tell listeners apart, and would give prod's answer to dev.
+  for (const { namespace, protocol, host, port } of config.namespaceListeners) {
+    if (protocol === 'dns') continue
+    const listener = fixedPort(namespace)
+    const own: typeof handler = (request) => handler({ ...request, listener })
+    const settings = {
+      host,
+      port,
+      bodyBytesMax,
+      rules,
+      clients,
+      ...(protocol === 'https' && { tls, offersHttp2 }),
+    }
+    const started = startListener({ handler: own, routes, audit, ...(ui && { ui }) }, settings)
+    listeners.push(await started.catch((error: unknown) => blameListener({ namespace, host, port }, error)))
   }
 }
 

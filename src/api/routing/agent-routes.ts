@@ -25,6 +25,8 @@ export const agentRoutes: readonly Route<AgentContext>[] = answeredHere([
     put('/v1/agent/reload', self.reload, { permission: agentWrite }),
     put('/v1/agent/maintenance', services.setNodeMaintenance, {
       namespaces: 'unless-existing',
+      // A host with a fixed port has one environment, and drains itself as it would without namespaces.
+      needsDefaultAt: ['naming'],
       permission: nodeWrite,
       wantsCallerAddress: true,
     }),

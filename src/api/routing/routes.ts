@@ -139,6 +139,7 @@ export const registryRoutes: readonly Route<RegistryContext>[] = [
     get('/v1/coordinate/nodes', coordinates.ifEnabled(coordinates.listNodes), { permission: 'by-record' }),
     get('/v1/coordinate/node/', coordinates.ifEnabled(coordinates.readNode), { permission: nodeRead }),
     put('/v1/coordinate/update', coordinates.ifEnabled(coordinates.update), {
+      isForPrograms: true,
       permission: 'by-record',
       retry: 'always',
     }),
@@ -203,7 +204,11 @@ export const registryRoutes: readonly Route<RegistryContext>[] = [
   ...sharing({ isFile: true, scope: 'cluster', permission: aclWrite }, [
     get('/v1/snapshot', snapshot.saveSnapshot, { namespaces: 'shared' }),
     // Only the last of two restores matters, but a late copy would erase acknowledged writes.
-    put('/v1/snapshot', snapshot.restoreSnapshot, { namespaces: 'unless-existing', retry: 'after-loss' }),
+    put('/v1/snapshot', snapshot.restoreSnapshot, {
+      namespaces: 'unless-existing',
+      needsDefaultAt: ['fixed', 'naming'],
+      retry: 'after-loss',
+    }),
   ]),
 
   ...sharing({ namespaces: 'each', hasAddresses: true, isShareable: true, permission: 'by-record' }, [

@@ -50,3 +50,32 @@ export function meshFault(
   if (kind === '' && !connect?.native) return undefined
   return `${JSON.stringify(id)} is part of the mesh, which exists only in the namespace default, not in "${namespace}"; give it the namespace default, or take it out of the mesh`
 }
+
+/** Which namespaces a port serves. */
+export interface PortRule {
+  /**
+   * - `open`: any.
+   * - `fixed`: only its own. It is a listener, or a strict port with a `default_namespace`.
+   * - `naming`: any, but the caller must name one.
+   */
+  readonly kind: 'open' | 'fixed' | 'naming'
+  /** That of requests which name none. */
+  readonly namespace: string
+  /** The port only reports what it would refuse. */
+  readonly isTrial: boolean
+}
+
+export const openPort = (namespace: string): PortRule => ({ kind: 'open', namespace, isTrial: false })
+export const fixedPort = (namespace: string): PortRule => ({ kind: 'fixed', namespace, isTrial: false })
+
+/** `named` is undefined if the caller has named no namespace. A trial does not count here. */
+export function portServes({ kind, namespace }: PortRule, named: string | undefined): boolean {
+  return named === undefined ? kind !== 'naming' : kind !== 'fixed' || named === namespace
+}
+
+/** Undefined unless the port really refuses all namespaces but one. */
+export const onlyNamespaceOf = ({ kind, namespace, isTrial }: PortRule): string | undefined =>
+  kind === 'fixed' && !isTrial ? namespace : undefined
+
+/** On every answer of the API at such a port. */
+export const onlyNamespaceHeader = 'X-Proconsul-Only-Namespace'

@@ -16,6 +16,7 @@ export function banner(config: AgentConfig): string {
     ...(config.httpsHosts.length > 0 ? [['HTTPS address', httpsAddress(config)]] : []),
     ...(config.ui ? [['Web UI', pageAddress(config)]] : []),
     ['DNS address', describeDns(dns)],
+    ...namespaceFacts(config),
     [
       'Gossip address',
       `${formatAddress({ host: advertiseHost, port: ports.gossipLan })} (${encryptionOf(config)})`,
@@ -33,6 +34,20 @@ export function banner(config: AgentConfig): string {
   const lines = facts.map(([name, value]) => `${String(name).padStart(18)}: ${value}\n`)
   const log = '==> Log data will now stream in as it occurs:'
   return `==> Starting Proconsul agent...\n${lines.join('')}\n${log}\n\n`
+}
+
+function namespaceFacts(config: AgentConfig): readonly (readonly string[])[] {
+  const { kind, namespace, isTrial } = config.portRule
+  const guard = `${isTrial ? 'on trial: ' : ''}the addresses above ${kind === 'fixed' ? `serve only ${namespace}` : 'need a namespace'}`
+  const listeners = config.namespaceListeners.map(({ namespace: name, protocol, host, port }) => {
+    const note = {
+      http: describeHttp(config, [host]),
+      https: describeHttps(config, [host]),
+      dns: `.${config.dns.domain}`,
+    }[protocol]
+    return [`${protocol.toUpperCase()} listener`, `${formatAddress({ host, port })} for ${name} (${note})`]
+  })
+  return [...(kind === 'open' ? [] : [['Namespace guard', guard]]), ...listeners]
 }
 
 function httpAddress(config: AgentConfig): string {

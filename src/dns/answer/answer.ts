@@ -92,6 +92,8 @@ export interface Answer {
   readonly externalTargets: readonly string[]
   /** Undefined unless the query is for a service or a declared name of this datacenter. */
   readonly sought: QueriedName | undefined
+  /** The name, if the port's guard refuses it, or would after the trial. */
+  readonly refused: string | undefined
 }
 
 export interface QueriedName {
@@ -123,6 +125,7 @@ const nothing: Answer = {
   alias: undefined,
   externalTargets: [],
   sought: undefined,
+  refused: undefined,
 }
 
 export function answerOf(parts: Partial<Answer>): Answer {

@@ -1,4 +1,7 @@
 /** Finds the records for a name, and prepares the answer. */
+import { isOfAgent } from '../../base/rules/agent-node.ts'
+import { onlyNamespaceOf } from '../../base/rules/namespace.ts'
+import { isRefused, serversName } from './guard.ts'
 import { choiceOf, fits, hasNamesBelow, hasTag, isAddressType } from './selection.ts'
 import { ownBytes } from '../../base/own-bytes.ts'
 import type { DnsConfig } from '../../config/dns.ts'
@@ -76,8 +79,6 @@ const addressesMax = 4_096
 const srvMax = 1_365
 /** A prime larger than any instance count, so that stepping by it visits every instance. */
 const stride = 2_147_483_647
-/** The name under which servers register themselves. */
-const serversName = 'consul'
 
 export class Lookup {
   readonly #directory: Directory
@@ -139,7 +140,8 @@ export class Lookup {
 
   /** The namespace for the names that an answer points to. Undefined if neither the query nor the agent has one. */
   #labelFor({ nsLabel, directory }: Request): string | undefined {
-    return nsLabel ?? directory.namespace
+    // A resolver may follow the name at a port that needs a label, so a fixed port adds even `default.ns`.
+    return nsLabel ?? directory.namespace ?? (directory.rule && onlyNamespaceOf(directory.rule))
   }
 
   #read<T>(query: Query<T | Pending>): T | undefined {
@@ -161,14 +163,27 @@ export class Lookup {
     const directory = (nsLabel !== undefined && this.#directory.forLabel?.(nsLabel)) || this.#directory
     const asked = { ...question, datacenter, nsLabel, directory, domain, zone }
     if (subject.kind === 'foreign') return foreignAnswer
-    if (subject.kind === 'reverse') return this.#reverse(subject.address, asked)
     if (subject.kind === 'net') {
       return { ...this.#nothing(asked, subject.exists ? rcode.none : rcode.noSuchName), isForRecursors: true }
     }
-    return this.#ours(subject, asked)
+    if (!this.#isRefused(subject, asked)) return this.#ours(subject, asked)
+    const refused = asked.labels.join('.')
+    if (directory.rule?.isTrial) return { ...this.#ours(subject, asked), refused }
+    // After REFUSED or SERVFAIL, a resolver would ask its next server, which may have no guard.
+    return { ...this.#nothing(asked, rcode.noSuchName), isForRecursors: subject.kind === 'reverse', refused }
+  }
+
+  #isRefused(subject: Subject, { directory, nsLabel, datacenter, depth }: Request): boolean {
+    // An alias into another namespace was registered on purpose.
+    if (!directory.rule || depth > 0) return false
+    return isRefused(directory.rule, subject, nsLabel, {
+      isAgent: (name) => isOfAgent(this.#read(directory.node(name, datacenter))?.node ?? {}),
+      ownerOf: (address) => this.#read(directory.addressOwner(address)),
+    })
   }
 
   #ours(subject: Subject, asked: Request): Answer {
+    if (subject.kind === 'reverse') return this.#reverse(subject.address, asked)
     if (subject.kind === 'domain') return this.#domain(asked)
     if (subject.kind === 'address') return this.#literal(subject.ip, asked)
     if (subject.kind === 'node') {

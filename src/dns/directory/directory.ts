@@ -1,3 +1,4 @@
+import type { PortRule } from '../../base/rules/namespace.ts'
 import type { Authorizer } from '../../ports/access.ts'
 import type { Query, Topic } from '../../state/reader.ts'
 import type { CheckRecord, CheckStatus, NodeRecord, ServiceRecord } from '../../state/records.ts'
@@ -44,6 +45,8 @@ export interface Scope {
 export interface Directory {
   /** Undefined for `default`. */
   readonly namespace?: string | undefined
+  /** That of the port which this directory serves. Without one, all names are answered. */
+  readonly rule?: PortRule | undefined
   /** The directory for names with the label `NAME.ns`. This one answers those without. */
   forLabel?(namespace: string): Directory
   instances(service: string, datacenter?: string): Query<readonly Instance[] | Pending>

@@ -24,24 +24,39 @@ const facts = { needsAccessControl: true, namespaces: 'shared' } as const
 export const aclRoutes: readonly FeatureRoute<AclApi, AclContext>[] = sharing(facts, [
   ...sharing({ permission: 'none' }, [
     ...stamped((api) => api.replayBootstrap, [put('/v1/acl/bootstrap', (api) => api.bootstrap)]),
-    ...stamped((api) => api.replayToken, [post('/v1/acl/login', (api) => api.login)]),
+    ...stamped(
+      (api) => api.replayToken,
+      [post('/v1/acl/login', (api) => api.login, { isForPrograms: true })],
+    ),
     post('/v1/acl/oidc/auth-url', (api) => api.beginOidcLogin, {
+      isForPrograms: true,
       answeredBy: 'any-server',
       retry: 'always',
     }),
     // The identity provider accepts a code only once.
-    post('/v1/acl/oidc/callback', (api) => api.finishOidcLogin, { wantsSocketAddress: true, retry: 'never' }),
+    post('/v1/acl/oidc/callback', (api) => api.finishOidcLogin, {
+      isForPrograms: true,
+      wantsSocketAddress: true,
+      retry: 'never',
+    }),
     get('/v1/internal/ui/oidc-auth-methods', (api) => api.listOidcMethods),
     get('/v1/acl/replication', (api) => api.readReplication, { answeredBy: 'leader' }),
     get('/v1/acl/token/self', (api) => api.readOwnToken, { isAboutToken: true }),
   ]),
   ...stamped(
     (api) => api.replayWrite,
-    [post('/v1/acl/logout', (api) => api.logout, { permission: 'by-record', isAboutToken: true })],
+    [
+      post('/v1/acl/logout', (api) => api.logout, {
+        isForPrograms: true,
+        permission: 'by-record',
+        isAboutToken: true,
+      }),
+    ],
   ),
-  post('/v1/internal/acl/authorize', (api) => api.authorize, question),
+  post('/v1/internal/acl/authorize', (api) => api.authorize, { ...question, isForPrograms: true }),
   post('/v1/internal/acl/explain', (api) => api.explainAccess, {
     ...question,
+    isForPrograms: true,
     exposes: ['/v1/internal/acl/authorize', '/v1/acl/policy/'],
   }),
   put('/v1/internal/acl/usage', (api) => api.noteUsage, {
@@ -83,6 +98,7 @@ export const aclRoutes: readonly FeatureRoute<AclApi, AclContext>[] = sharing(fa
     get('/v1/acl/templated-policies', (api) => api.listTemplates),
     get('/v1/acl/templated-policy/name/', (api) => api.readTemplate),
     post('/v1/acl/templated-policy/preview/', (api) => api.previewTemplate, {
+      isForPrograms: true,
       answeredBy: 'any-server',
       retry: 'always',
     }),

@@ -16,6 +16,7 @@ import { isOtherNamespace } from './folders.ts'
 import type { FormerDefault } from './former-default.ts'
 import { createSession } from './first-use.ts'
 import type { LocalNamespaces } from './local-namespaces.ts'
+import type { Refusals } from './refusals.ts'
 import type { View, Views } from './views.ts'
 
 interface Content {
@@ -23,11 +24,12 @@ interface Content {
 }
 
 interface Parts {
-  readonly config: Pick<AgentConfig, 'server' | 'nodeName' | 'datacenter'>
+  readonly config: Pick<AgentConfig, 'server' | 'nodeName' | 'datacenter' | 'portRule'>
   readonly tools: Pick<Tools, 'clock' | 'log'>
   readonly views: Pick<Views<Content>, 'size' | 'get' | 'confirm' | 'ofRegistrations'>
   readonly locals: LocalNamespaces
   readonly probe: NamespaceProbe
+  readonly refusals: Refusals
   readonly formerDefault: FormerDefault
   /** Reaches the servers without a view. */
   readonly uncached: ClassifiedHandler
@@ -51,10 +53,11 @@ export class NamespaceRequests {
   }
 
   readonly select: Layer = (inDefault) => {
-    const { locals } = this.#parts
+    const { config, refusals } = this.#parts
     const selected = selectNamespace(
       {
-        agentDefault: locals.agentDefault,
+        rule: config.portRule,
+        onRefusal: (request, rule) => refusals.noteRequest(request, rule),
         mayExist: (name) => this.#mayExist(name),
         handle: (name, request) =>
           this.#isForHostCheck(name, request)

@@ -18,11 +18,11 @@ import { replyOf, type ApiReply } from '../../ports/request.ts'
 import type { Tools } from '../../ports/tools.ts'
 import type { OpenScope, Scope } from '../scope.ts'
 import type { NamespaceProbe } from './probe.ts'
-import { pathIn, savedNamespaces } from './folders.ts'
+import { isOtherNamespace, pathIn, savedNamespaces } from './folders.ts'
 import type { LocalNamespaces } from './local-namespaces.ts'
 
 interface Parts {
-  readonly config: Pick<AgentConfig, 'dataDir'>
+  readonly config: Pick<AgentConfig, 'dataDir' | 'namespaceListeners'>
   readonly tools: Pick<Tools, 'clock' | 'log'>
   readonly locals: LocalNamespaces
   readonly probe: NamespaceProbe
@@ -57,6 +57,9 @@ export class Views<Content> {
   readonly #byName = new Map<string, View<Content>>()
   /** Namespaces that are gone, but that the agent's configuration or registrations still name. */
   readonly #missing = new Set<string>()
+  readonly #ofListeners: ReadonlySet<string>
+  /** Those of them about which no server has answered yet. They may have no sync that would find out. */
+  readonly #unconfirmed: Set<string>
   /** Resolves when the files of all discarded views are removed. */
   #discarded: Promise<unknown> = Promise.resolve()
   #open: OpenContent<Content> | undefined
@@ -66,18 +69,24 @@ export class Views<Content> {
 
   constructor(parts: Parts) {
     this.#parts = parts
+    this.#ofListeners = new Set(
+      parts.config.namespaceListeners.map(({ namespace }) => namespace).filter(isOtherNamespace),
+    )
+    this.#unconfirmed = new Set(this.#ofListeners)
   }
 
-  /** Opens the views of the namespaces with local services or a saved cache, which therefore work without servers. */
+  /** Opens the views of the namespaces with local services, a listener or a saved cache, which therefore work without servers. */
   async start(open: OpenContent<Content>): Promise<void> {
     this.#open = open
     const { config, locals, probe, served } = this.#parts
     this.#unsubscribe = stopAll([
       probe.results.add((name, exists) => (exists ? this.#found(name) : this.#lost(name))),
+      probe.results.add((name) => this.#unconfirmed.delete(name)),
       locals.opened.add((name) => this.#viewOf(name)),
       served?.onChange(() => this.#followServer(served)),
     ])
-    for (const name of [...locals.names(), ...savedNamespaces(config)]) await this.#viewOf(name).opened
+    for (const name of [...locals.names(), ...this.#ofListeners, ...savedNamespaces(config)])
+      await this.#viewOf(name).opened
   }
 
   async stop(): Promise<void> {
@@ -132,7 +141,7 @@ export class Views<Content> {
   }
 
   conditions(): readonly Condition[] {
-    const names = [...this.#missing].filter((name) => this.#parts.locals.isInUse(name))
+    const names = [...this.#missing].filter((name) => this.#isNeeded(name))
     if (names.length === 0) return []
     const more = names.length > shownNamesMax ? ` and ${names.length - shownNamesMax} more` : ''
     const message = `this agent uses namespaces that do not exist: ${names.slice(0, shownNamesMax).join(', ')}${more}; its services there are published after 'proconsul namespace create -name=${names[0]}'; deregister those that are obsolete`
@@ -174,17 +183,23 @@ export class Views<Content> {
     void this.#parts.locals.get(name)?.syncAll()
   }
 
+  #isNeeded(name: string): boolean {
+    return this.#ofListeners.has(name) || this.#parts.locals.isInUse(name)
+  }
+
   #lost(name: string): void {
-    const { config, locals, tools } = this.#parts
-    const isInUse = locals.isInUse(name)
-    if (!this.#byName.has(name) || (isInUse && this.#missing.has(name))) return
+    const isNeeded = this.#isNeeded(name)
+    if (!this.#byName.has(name) || (isNeeded && this.#missing.has(name))) return
     this.#discard(name)
     // The deletion may be a mistake. The cache goes, but programs must still reach their registrations.
-    if (isInUse) {
-      this.#missing.add(name)
-      return void this.#viewOf(name)
-    }
-    this.#missing.delete(name)
+    if (!this.#parts.locals.isInUse(name)) this.#closeLocal(name)
+    if (!isNeeded) return void this.#missing.delete(name)
+    this.#missing.add(name)
+    this.#viewOf(name)
+  }
+
+  #closeLocal(name: string): void {
+    const { config, locals, tools } = this.#parts
     const [closed, folder] = [this.#discarded, pathIn(config, name)]
     this.#discarded = locals.close(name, async () => {
       await closed
@@ -216,7 +231,8 @@ export class Views<Content> {
 
   #review(): void {
     const { tools, probe } = this.#parts
-    const due = ++this.#reviews % fullReviewEvery === 0 ? this.#byName.keys() : this.#missing
+    const due =
+      ++this.#reviews % fullReviewEvery === 0 ? this.#byName.keys() : [...this.#missing, ...this.#unconfirmed]
     for (const name of due) void probe.check(name)
     this.#cancelReview = this.#byName.size > 0 ? tools.clock.after(reviewMs, () => this.#review()) : undefined
   }

@@ -13,7 +13,12 @@ import type { Namespaces } from '../../ports/namespaces.ts'
 import type { ApiReply } from '../../ports/request.ts'
 import type { Receipt } from '../../ports/stamp.ts'
 import type { Query } from '../../state/index.ts'
-import { hasOwnStore, namespaceTable, productionRefusal, type NamespaceRecord } from '../../state/namespaces/table.ts'
+import {
+  hasOwnStore,
+  namespaceTable,
+  productionRefusal,
+  type NamespaceRecord,
+} from '../../state/namespaces/table.ts'
 import { namespaceJson, putCommandOf, type NamespaceJson } from './json.ts'
 import { requireValidName } from './rules.ts'
 import { warningsFor } from './warnings.ts'

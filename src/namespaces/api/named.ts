@@ -9,6 +9,8 @@ export interface NameInRequest {
   readonly name: string
   readonly place: string
   readonly isInBody?: true
+  /** The port's default, which stands in for a record that names nothing. */
+  readonly isImplied?: true
 }
 
 export const consulNamespaceHeader = 'x-consul-namespace'
@@ -62,16 +64,18 @@ export function withoutNames(request: ClassifiedRequest, namespace?: string): Cl
  */
 export function namedNamespace(
   request: ClassifiedRequest,
-  agentDefault: string,
+  portDefault: string,
 ): {
   readonly name: string | undefined
+  /** Some record names nothing, so `name` is the port's default. */
+  readonly isImplied: boolean
   readonly body: Buffer
 } {
   const names = namesOutsideBody(request)
-  const body = mayNameInBody(request) ? takeFromBody(request, agentDefault, names) : request.body
+  const body = mayNameInBody(request) ? takeFromBody(request, portDefault, names) : request.body
   const [first] = names
   const other = names.find(({ name }) => name !== first?.name)
-  if (!first || !other) return { name: first?.name, body }
+  if (!first || !other) return { name: first?.name, isImplied: names.some((each) => each.isImplied), body }
   const both = [first, other].map(({ name, place }) => `${JSON.stringify(name.slice(0, 80))} in ${place}`)
   const reason = `This request names two namespaces, ${both.join(' and ')}; name only one, because nothing spans namespaces`
   throw failure('namespace.conflict', { reason })
@@ -79,7 +83,7 @@ export function namedNamespace(
 
 function takeFromBody(
   { route, body }: ClassifiedRequest,
-  agentDefault: string,
+  portDefault: string,
   names: NameInRequest[],
 ): Buffer {
   const json = parsed(body)
@@ -88,7 +92,8 @@ function takeFromBody(
   // not follow another operation into prod.
   for (const record of [json].flat()) {
     const own = takeFields(record, route.namespaceIn)
-    if (before + own.length === 0) names.push({ name: agentDefault, place: "the agent's default" })
+    if (before + own.length === 0)
+      names.push({ name: portDefault, place: "the agent's default", isImplied: true })
     // Consul's free edition stores a reference to `default`, and returns it.
     const references = takeFields(record, route.namespaceReferences, defaultNamespace)
     for (const named of [...own, ...references]) names.push(named)

@@ -18,7 +18,10 @@ export const namespaceRoutes: readonly FeatureRoute<typeof handlers, handlers.Na
       (api) => api.replayPut,
       [put('/v1/namespace', (api) => api.putNamespace), put('/v1/namespace/', (api) => api.putNamespace)],
     ),
-    ...stamped((api) => api.replayDeletion, [del('/v1/namespace/', (api) => api.deleteNamespace)]),
+    ...stamped(
+      (api) => api.replayDeletion,
+      [del('/v1/namespace/', (api) => api.deleteNamespace, { needsDefaultAt: ['fixed', 'naming'] })],
+    ),
   ]),
   get(existencePath, (api) => api.confirmExistence, {
     namespaces: 'each',

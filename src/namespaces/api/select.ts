@@ -1,15 +1,23 @@
 /**
  * Decides which namespace a request means.
  *
- * Only the request and the agent's configuration count. If the token did, a program would change its
+ * Only the request and its port count. If the token did, a program would change its
  * environment whenever no server could resolve that token. The first agent decides, and removes the names
  * from the request. Otherwise a server with another `default_namespace` would decide again, and a cache that
  * ignores headers would give prod's answer to dev. From here on, an undefined `namespace` is `default`.
  */
 import { RegistryError } from '../../base/failure.ts'
-import { defaultNamespace, withNamespacePrefix } from '../../base/rules/namespace.ts'
+import {
+  defaultNamespace,
+  onlyNamespaceHeader,
+  onlyNamespaceOf,
+  openPort,
+  type PortRule,
+  withNamespacePrefix,
+} from '../../base/rules/namespace.ts'
 import { replyOf, type ApiReply } from '../../ports/request.ts'
 import type { ClassifiedHandler, ClassifiedRequest } from '../../ports/route.ts'
+import { errorForName, errorForSharedRoute } from './guard.ts'
 import {
   consulNamespaceHeader,
   namesOutsideBody,
@@ -27,34 +35,59 @@ import {
 } from './rules.ts'
 
 export interface SelectionParts {
-  /** The agent's `default_namespace`. */
-  readonly agentDefault: string
+  /** That of the ordinary ports. */
+  readonly rule: PortRule
+  readonly onRefusal: (request: ClassifiedRequest, rule: PortRule) => void
   /** Handles a request outside `default`. */
   readonly handle: (name: string, request: ClassifiedRequest) => Promise<ApiReply>
   readonly mayExist: (name: string) => Promise<boolean>
 }
 
 export function selectNamespace(parts: SelectionParts, inDefault: ClassifiedHandler): ClassifiedHandler {
+  // Watches and the Kubernetes sync come from the configuration, not through a port.
+  const unguarded = openPort(parts.rule.namespace)
   return (request) => {
-    if (parts.agentDefault === defaultNamespace && !mayNameNamespace(request)) return inDefault(request)
-    const isShared = isSharedRoute(request.route)
-    return (isShared ? handleShared : handleSelected)(parts, inDefault, request)
+    const rule = request.listener ?? (request.isForProgram ? unguarded : parts.rule)
+    if (rule.kind === 'open' && rule.namespace === defaultNamespace && !mayNameNamespace(request))
+      return inDefault(request)
+    const answered = (isSharedRoute(request.route) ? handleShared : handleSelected)(
+      parts,
+      rule,
+      inDefault,
+      request,
+    )
+    const only = onlyNamespaceOf(rule)
+    if (only === undefined) return answered
+    return answered.then((reply) => ({
+      ...reply,
+      headers: { ...reply.headers, [onlyNamespaceHeader]: only },
+    }))
   }
 }
 
+function report({ onRefusal }: SelectionParts, rule: PortRule, request: ClassifiedRequest): void {
+  // In a trial, an HTTP thread would answer the next caller from its cache, and the counter would stand still.
+  request.lease?.end()
+  onRefusal(request, rule)
+}
+
 async function handleSelected(
-  { agentDefault, handle }: SelectionParts,
+  parts: SelectionParts,
+  rule: PortRule,
   inDefault: ClassifiedHandler,
   request: ClassifiedRequest,
 ): Promise<ApiReply> {
   try {
-    const { name: chosen, body } = namedNamespace(request, agentDefault)
-    const name = chosen ?? agentDefault
+    const { name: chosen, isImplied, body } = namedNamespace(request, rule.namespace)
+    const refusal = errorForName(rule, isImplied ? undefined : chosen)
+    if (refusal) report(parts, rule, request)
+    if (refusal && !rule.isTrial) return replyOf(refusal)
+    const name = chosen ?? rule.namespace
     const rest = body === request.body ? request : { ...request, body }
     if (name === defaultNamespace) return withPrefixInRedirect(chosen, await inDefault(withoutNames(rest)))
     requireValidName(name)
     const reply = isServedInNamespaces(request.route)
-      ? await handle(name, withoutNames(rest, name))
+      ? await parts.handle(name, withoutNames(rest, name))
       : replyOf(onlyInDefaultError(request, name))
     return withPrefixInRedirect(chosen, withNamespaceHeader(name, reply))
   } catch (error) {
@@ -64,10 +97,14 @@ async function handleSelected(
 }
 
 async function handleShared(
-  { mayExist }: SelectionParts,
+  parts: SelectionParts,
+  rule: PortRule,
   inDefault: ClassifiedHandler,
   request: ClassifiedRequest,
 ): Promise<ApiReply> {
+  const refusal = errorForSharedRoute(rule, request)
+  if (refusal) report(parts, rule, request)
+  if (refusal && !rule.isTrial) return replyOf(refusal)
   const { namespaces, answeredBy } = request.route
   const rest = withoutNames(request)
   const names = new Set(namesOutsideBody(request).map(({ name }) => name))
@@ -78,7 +115,7 @@ async function handleShared(
   // The server that handles it knows best, and may be in another datacenter. An older one ignores the header.
   if (answeredBy !== 'this-agent')
     return inDefault({ ...rest, headers: { ...rest.headers, [consulNamespaceHeader]: name } })
-  return (await mayExist(name)) ? replyOf(affectsAllError(request, name)) : inDefault(rest)
+  return (await parts.mayExist(name)) ? replyOf(affectsAllError(request, name)) : inDefault(rest)
 }
 
 /** The handler never saw the name, so its redirect would lead the caller from dev to the agent's default. */

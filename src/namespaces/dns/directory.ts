@@ -1,7 +1,7 @@
 /** A namespace as DNS sees it: its own records, and the names of the cluster's agents and servers. */
 import { failure } from '../../base/failure.ts'
 import { isOfAgent } from '../../base/rules/agent-node.ts'
-import { defaultNamespace } from '../../base/rules/namespace.ts'
+import { defaultNamespace, type PortRule } from '../../base/rules/namespace.ts'
 import { stopAll, type Stop } from '../../base/stop.ts'
 import type { DeclaredName } from '../../dns/declared-name.ts'
 import { pending, type Directory, type Scope } from '../../dns/directory/directory.ts'
@@ -26,18 +26,21 @@ type Ask<T> = (
 
 export class NamespacedDirectory implements Directory {
   readonly namespace: string | undefined
+  readonly rule: PortRule
   readonly #all: Directories
   /** Whether a label has named the namespace, rather than the agent's configuration. */
   readonly #isFromLabel: boolean
 
-  constructor(all: Directories, name: string, { isFromLabel } = { isFromLabel: false }) {
+  constructor(all: Directories, rule: PortRule, label?: string) {
+    const name = label ?? rule.namespace
+    this.rule = rule
     this.#all = all
-    this.#isFromLabel = isFromLabel
+    this.#isFromLabel = label !== undefined
     this.namespace = name === defaultNamespace ? undefined : name
   }
 
   forLabel(name: string): Directory {
-    return new NamespacedDirectory(this.#all, name, { isFromLabel: true })
+    return new NamespacedDirectory(this.#all, this.rule, name)
   }
 
   instances(service: string, datacenter?: string): ReturnType<Directory['instances']> {
@@ -87,7 +90,9 @@ export class NamespacedDirectory implements Directory {
       return resultOf([own, shared], owner === pending ? owner : undefined)
     const node = this.node(owner.name)
     const { value } = node.run()
-    return resultOf([own, shared, node], value === pending ? value : value && owner)
+    // This namespace may have an unrelated external node of that name, at another address.
+    const found = value === pending ? value : value && isOfAgent(value.node) ? owner : undefined
+    return resultOf([own, shared, node], found)
   }
 
   declared(declaration: DeclaredName, name: string, scope: Scope): ReturnType<Directory['declared']> {

@@ -2,7 +2,7 @@
 import { silentMetrics } from '../../base/metrics.ts'
 import { codeOf } from '../../base/error-code.ts'
 import { failure } from '../../base/failure.ts'
-import { splitNamespacePrefix } from '../../base/rules/namespace.ts'
+import { fixedPort, splitNamespacePrefix, type PortRule } from '../../base/rules/namespace.ts'
 import type { DnsConfig } from '../../config/dns.ts'
 import type { Directory } from '../../dns/directory/directory.ts'
 import { RemoteDirectory } from '../../dns/directory/remote-directory.ts'
@@ -13,7 +13,8 @@ import type { Views } from '../agent/views.ts'
 import { NamespacedDirectory } from './directory.ts'
 
 interface Parts<Content> {
-  readonly agentDefault: string
+  /** That of the ordinary port. */
+  readonly rule: PortRule
   readonly views: Views<Content>
   readonly partsOf: (content: Content) => Pick<SourceParts, 'registry' | 'handler' | 'layer' | 'access'>
   /** Reaches the servers without a view, with the DNS token. */
@@ -29,7 +30,7 @@ export function openSources<Content>(
   initial: DnsConfig,
   forgetAnswers: () => void,
 ): Source {
-  const { agentDefault, views, partsOf } = parts
+  const { rule, views, partsOf } = parts
   let config = initial
   let recheckAtMs = 0
   const others = new Map<Content, Source>()
@@ -66,9 +67,11 @@ export function openSources<Content>(
   }
   const onChange = (namespace: string, run: () => void): (() => void) =>
     views.changes.add((name) => name === namespace && run())
+  const all = { ofDefault: root.directory, of, remote, onChange }
   return {
     ...root,
-    directory: new NamespacedDirectory({ ofDefault: root.directory, of, remote, onChange }, agentDefault),
+    directory: new NamespacedDirectory(all, rule),
+    forListener: (namespace) => new NamespacedDirectory(all, fixedPort(namespace)),
     rights: root.rights && {
       get pending() {
         return root.rights?.pending

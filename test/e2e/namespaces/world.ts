@@ -6,7 +6,7 @@ import { eventually } from '../../support/eventually.ts'
 
 /** `send(agent, 'PUT /v1/kv/a', 'x')`. It follows no redirect. */
 export async function send(
-  { host }: AgentProcess,
+  { host }: Pick<AgentProcess, 'host'>,
   line: string,
   body?: unknown,
   headers: Record<string, string> = {},
@@ -60,7 +60,7 @@ export function serving(agent: AgentProcess, names: readonly string[]) {
   )
 }
 
-export async function dig({ host }: AgentProcess, name: string, type: TypeName = 'A') {
+export async function dig({ host }: Pick<AgentProcess, 'host'>, name: string, type: TypeName = 'A') {
   const { code, answers } = await new DnsClient(host).ask({ name, type })
   return { 2: 'SERVFAIL', 3: 'NXDOMAIN' }[code] ?? answers.map(({ data }) => data).join()
 }

@@ -70,9 +70,26 @@ test('the limit on namespaces stops neither a start, a reload nor the clean-up a
   const dataDir = newDataDir()
   for (let n = 0; n < 256; n++) mkdirSync(join(dataDir, `namespaces/r${n}/services`), { recursive: true })
   const agent = await agentWorld(serviceIn('prod'), { dataDir })
+  // The folders are empty, so a server's answer would remove them.
+  agent.servers.areUp = false
   await agent.reload(serviceIn('beta'))
   agent.requestSync('dev')
   expect(agent.locals.names().slice(-2)).toEqual(['beta', 'dev'])
   await agent.register('dev')
   await expect(agent.register('more')).rejects.toThrow('deregister those of deleted namespaces')
+})
+
+test("a listener's namespace is served without servers and reported when missing, but gets no node", async () => {
+  const agent = await agentWorld('namespace_listeners = [{ namespace = "new", http = "127.0.0.1:8510" }]')
+  const afterReview = async () => {
+    agent.clock.advance(5_000)
+    await settle()
+    return [agent.views.conditions().length, await agent.outcome('GET /ns/new/v1/kv/a'), agent.locals.names()]
+  }
+  agent.servers.areUp = false
+  expect(await afterReview()).toEqual([0, 'new', []])
+  agent.servers.areUp = true
+  expect(await afterReview()).toEqual([1, 'namespace.unknown', []])
+  agent.servers.names.add('new')
+  expect(await afterReview()).toEqual([0, 'new', []])
 })

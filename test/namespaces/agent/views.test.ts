@@ -18,7 +18,7 @@ async function agent() {
   const probe = new NamespaceProbe(async () => server.reply)
   const local = { catalogSync: { isCutOff: () => true }, async syncAll() {} }
   const views = new Views({
-    config: { dataDir: undefined },
+    config: { dataDir: undefined, namespaceListeners: [] },
     tools: { clock: new ManualClock(), log: silentLogger },
     locals: {
       names: () => ['dev'],

@@ -16,6 +16,7 @@ import { pathIn } from '../../../src/namespaces/agent/folders.ts'
 import { FormerDefault } from '../../../src/namespaces/agent/former-default.ts'
 import { localAgentIn } from '../../../src/namespaces/agent/first-use.ts'
 import { LocalNamespaces } from '../../../src/namespaces/agent/local-namespaces.ts'
+import { Refusals } from '../../../src/namespaces/agent/refusals.ts'
 import { NamespaceRequests } from '../../../src/namespaces/agent/requests.ts'
 import { Views } from '../../../src/namespaces/agent/views.ts'
 import { withNamespaceHeader } from '../../../src/namespaces/api/rules.ts'
@@ -119,6 +120,7 @@ export async function agentWorld(
     locals,
     probe,
     formerDefault,
+    refusals: new Refusals(tools),
     uncached: async () => jsonReply('uncached'),
     clusterServicesIn: server?.hasClusterServices ? server : undefined,
   }).select(async () => jsonReply('default'))

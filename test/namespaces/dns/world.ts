@@ -4,6 +4,7 @@ import { Listeners } from '../../../src/base/listeners.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { silentMetrics } from '../../../src/base/metrics.ts'
 import { seededRandom } from '../../../src/base/random.ts'
+import { openPort, type PortRule } from '../../../src/base/rules/namespace.ts'
 import { Shutdown } from '../../../src/base/shutdown.ts'
 import { openSources } from '../../../src/namespaces/dns/sources.ts'
 import { replyOf } from '../../../src/ports/request.ts'
@@ -12,7 +13,7 @@ import { ask, registryWorld } from '../../support/api-world.ts'
 import { decodeReply, encodeQuestion, type TypeName } from '../../support/dns-client.ts'
 
 /** The addresses of `default` are in 10.0.0.0/24, those of dev in 10.0.1.0/24, and those of prod in 10.0.2.0/24. */
-export async function namespacedDns(agentDefault: string) {
+export async function namespacedDns(port: string | PortRule) {
   const worlds = { default: registryWorld(), dev: registryWorld(), prod: registryWorld() }
   const register = (name: keyof typeof worlds, Node: string, Address: string, more = {}) =>
     ask(worlds[name].api, 'PUT /v1/catalog/register', { body: { Node, Address, ...more } })
@@ -39,7 +40,7 @@ export async function namespacedDns(agentDefault: string) {
   )
   const source = openSources(
     {
-      agentDefault: agentDefault,
+      rule: typeof port === 'string' ? openPort(port) : port,
       views: { changes, get: (name: string) => open.get(name) } as never,
       partsOf: (content) => content as never,
       uncached: async ({ namespace: name = '' }) => replyOf(failure('namespace.unknown', { name })),
@@ -50,9 +51,14 @@ export async function namespacedDns(agentDefault: string) {
   )
   shutdown.push(() => source.stop())
   onTestFinished(() => shutdown.run())
-  const { responder } = dnsWorld({}, { world: worlds.default, directory: source.directory })
+  const refused: string[] = []
+  const { responder } = dnsWorld(
+    {},
+    { world: worlds.default, directory: source.directory, onRefusal: (name) => refused.push(name) },
+  )
   return {
     register,
+    refused,
     remove: (name: string) => (open.delete(name), changes.notify(name)),
     /** Takes a name without the domain, or an address. */
     async dig(text: string, type: TypeName = 'A') {

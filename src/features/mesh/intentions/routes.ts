@@ -47,6 +47,7 @@ interface AgentApi {
 
 export const authorizeRoutes: readonly FeatureRoute<AgentApi, AgentContext>[] = answeredHere([
   featureRoutes<AgentApi, AgentContext>().post('/v1/agent/connect/authorize', (api) => api.authorize, {
+    isForPrograms: true,
     namespaces: 'shared',
     scope: 'cluster',
     permission: 'by-record',

@@ -1,0 +1,78 @@
+/** Tells the operator whom a port refuses, or would refuse after the trial. Many clients swallow the error. */
+import { loggableUrl } from '../../api/loggable-url.ts'
+import type { Condition } from '../../base/condition.ts'
+import type { Meter } from '../../base/metrics.ts'
+import type { PortRule } from '../../base/rules/namespace.ts'
+import { observerHeader, type ClassifiedRequest } from '../../ports/route.ts'
+import type { Tools } from '../../ports/tools.ts'
+
+type Parts = Pick<Tools, 'clock' | 'log' | 'metrics'>
+
+const keptMs = 600_000
+const loggedMax = 64
+const shownMax = 3
+const requestLengthMax = 120
+/** Whoever knows the ID of a session or a prepared query can use it. */
+const uuids = /([0-9a-f]{8})(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}/gi
+
+export class Refusals {
+  readonly #parts: Parts
+  /** When each refusal was logged, oldest first. */
+  readonly #loggedAtMs = new Map<string, number>()
+  /** The last few, even if they were not logged. */
+  #latest: readonly { readonly text: string; readonly atMs: number }[] = []
+  #counter: Meter | undefined
+
+  constructor(parts: Parts) {
+    this.#parts = parts
+  }
+
+  noteRequest(request: ClassifiedRequest, rule: PortRule): void {
+    const { method, namespace, path, headers, route, caller } = request
+    // The web UI and our commands try a read to learn what the port serves.
+    if (observerHeader in headers && !route.isWrite) return
+    this.note(
+      `${method} ${loggableUrl({ method, namespace, path, headers, query: '' })}`,
+      caller?.remoteAddress,
+      rule,
+    )
+  }
+
+  /** `address` is that of the caller. */
+  note(what: string, address: string | undefined, { kind, namespace, isTrial }: PortRule): void {
+    const { clock, log, metrics } = this.#parts
+    this.#counter ??= metrics.meter('namespace.refused')
+    this.#counter.add(1)
+    const request = what.replace(uuids, '$1-…').slice(0, requestLengthMax)
+    const [from, verb] = [address || 'a local socket', isTrial ? 'would refuse' : 'refused']
+    const port = kind === 'naming' ? 'a port that needs a namespace' : `the port for ${namespace}`
+    const [text, atMs] = [`${port} ${verb} ${JSON.stringify(request)} from ${from}`, clock.nowMs()]
+    this.#latest = [...this.#latest.filter((each) => each.text !== text), { text, atMs }].slice(-shownMax)
+    if (this.#takeTurnInLog(text, atMs))
+      log.warn(`the namespace guard ${verb} a request at ${port}`, { request, from })
+  }
+
+  conditions(): readonly Condition[] {
+    const recent = this.#latest.filter(({ atMs }) => this.#parts.clock.nowMs() - atMs < keptMs)
+    if (recent.length === 0) return []
+    return [
+      {
+        code: 'namespace-refused',
+        message: recent
+          .map(({ text }) => text)
+          .toSorted()
+          .join('; '),
+      },
+    ]
+  }
+
+  #takeTurnInLog(text: string, nowMs: number): boolean {
+    for (const [each, atMs] of this.#loggedAtMs) {
+      if (nowMs - atMs < keptMs) break
+      this.#loggedAtMs.delete(each)
+    }
+    if (this.#loggedAtMs.has(text) || this.#loggedAtMs.size >= loggedMax) return false
+    this.#loggedAtMs.set(text, nowMs)
+    return true
+  }
+}
