@@ -33,6 +33,7 @@ export function openSources<Content>(
   const { rule, views, partsOf } = parts
   let config = initial
   let recheckAtMs = 0
+  let isStopped = false
   const others = new Map<Content, Source>()
   const remote = new RemoteDirectory(
     { ...base, metrics: silentMetrics, handler: askAnyNamespace(parts) },
@@ -53,6 +54,9 @@ export function openSources<Content>(
     if (!content || !scope) return undefined
     const known = others.get(content)
     if (known) return known.directory
+    // Stopping a source wakes its waiting queries. If they opened another, the view would stop that one too, and
+    // the agent would never finish its shutdown.
+    if (isStopped) return undefined
     const own = partsOf(content)
     const handler: ApiHandler = (request) =>
       own.handler(request).then((reply) => (isRefused(reply) ? absent : reply))
@@ -88,6 +92,7 @@ export function openSources<Content>(
       for (const each of [root, remote, ...others.values()]) each.reconfigure(next)
     },
     stop() {
+      isStopped = true
       for (const each of [root, remote]) each.stop()
     },
   }

@@ -47,3 +47,10 @@ test('a cached answer ends with a change in its namespace, and with the namespac
   remove('dev')
   expect(await both()).toEqual([none, none])
 })
+
+test('a query that outlives the stop opens no further source', async () => {
+  const { dig, stop } = await namespacedDns('dev')
+  await dig('web.service')
+  await stop()
+  expect(await dig('app.node')).toBe(failed)
+})

@@ -59,6 +59,7 @@ export async function namespacedDns(port: string | PortRule) {
   return {
     register,
     refused,
+    stop: () => shutdown.run(),
     remove: (name: string) => (open.delete(name), changes.notify(name)),
     /** Takes a name without the domain, or an address. */
     async dig(text: string, type: TypeName = 'A') {
