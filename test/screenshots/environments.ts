@@ -20,7 +20,14 @@ async function fill(agent: AgentProcess, name: string, failing: readonly string[
       })
     }
   await agent.put(`/v1/kv/config/orders/database?ns=${name}`, `postgres://orders.${name}.internal`)
+  await agent.put(`/v1/kv/config/orders/currency?ns=${name}`, 'EUR')
+  await agent.put(`/v1/kv/config/orders/log-level?ns=${name}`, name === 'dev' ? 'debug' : 'info')
+  if (name !== 'prod')
+    await agent.put(`/v1/kv/config/orders/features/one-click.json?ns=${name}`, '{ "enabled": true }')
 }
+
+/** One of the 64 namespaces. */
+export const longNamespace = `${teams[2]}-11`
 
 /** @param count of namespaces besides `default` */
 export async function addEnvironments(agent: AgentProcess, count: number): Promise<void> {
@@ -28,7 +35,12 @@ export async function addEnvironments(agent: AgentProcess, count: number): Promi
   for (let at = 0; at < count; at++) {
     const Name = ['prod', 'dev', 'beta'][at] ?? `${teams[at % teams.length]}-${at}`
     const Description = ['Serves customers', 'Deployed from every merge'][at]
-    await agent.put('/v1/namespace', { Name, Description, MaxBytes: Name === 'dev' ? 2 ** 20 : 0 })
+    await agent.put('/v1/namespace', {
+      Name,
+      Description,
+      MaxBytes: Name === 'dev' ? 2 ** 20 : 0,
+      Production: Name === 'prod',
+    })
     await fill(agent, Name, Name === 'prod' ? ['postgres', 'orders'] : at % 12 === 2 ? ['checkout-1'] : [])
     if (Name === 'dev') await agent.put('/v1/kv/fixtures?ns=dev', 'x'.repeat(430_000))
   }

@@ -11,7 +11,7 @@ import { claimNet } from '../support/loopback-net.ts'
 import { lookWords, take, type Shot } from './camera.ts'
 import { ClockFile } from './clock-file.ts'
 import { managementToken } from './day.ts'
-import { addEnvironments } from './environments.ts'
+import { addEnvironments, longNamespace } from './environments.ts'
 import { incidents, misleadingIncidents, startCompany } from './incidents.ts'
 import { largeGraph } from './large-graph.ts'
 import { auditorId, brokenExport, leaderKey } from './large-records.ts'
@@ -122,6 +122,41 @@ const views: Readonly<Record<string, Omit<Shot, 'file' | 'look'>>> = {
   'namespace-alerts': { path: 'alerts?ns=dev', namespaces: 3, height: 800 },
   'namespace-new': { path: 'namespaces', namespaces: 3, steps: ['button.main'], height: 800 },
   'namespace-delete': { path: 'namespaces', namespaces: 3, steps: ['.destructive'], height: 800 },
+  ...Object.fromEntries(
+    [1, 3, 64].map((namespaces) => [
+      `side-by-side-${namespaces}`,
+      {
+        path: `kv/config/orders/?view=side-by-side&ns=${namespaces === 64 ? longNamespace : 'prod'}`,
+        namespaces,
+        steps: ['.option + .option'],
+      },
+    ]),
+  ),
+  'side-by-side': { path: 'kv/config/?view=side-by-side&ns=dev', namespaces: 3 },
+  'namespace-edit': {
+    path: 'kv/config/orders/database?ns=prod',
+    namespaces: 3,
+    steps: ['button.main'],
+    height: 800,
+  },
+  'namespace-long': {
+    path: `kv/config/orders/database?ns=${longNamespace}`,
+    namespaces: 64,
+    steps: ['.destructive'],
+    height: 800,
+  },
+  'namespace-promote': {
+    path: 'kv/config/?ns=prod&view=compare&from=config/&from-ns=dev',
+    namespaces: 3,
+    height: 800,
+  },
+  'namespace-no-rights': {
+    path: '?ns=dev',
+    namespaces: 3,
+    isAnonymous: true,
+    answers: { '/v1/internal/ui/namespaces': () => [] },
+    height: 800,
+  },
   'namespace-drain': {
     path: 'nodes/app-01?ns=dev',
     namespaces: 3,

@@ -3,6 +3,8 @@ import { expect, test } from 'vitest'
 import type { NamespaceSummary, RaftConfiguration } from '../../ui/api.d.ts'
 import { readImport } from '../../ui/keys/import-file.ts'
 import { namespaceToName } from '../../ui/namespaces/choice.ts'
+import { hueOf } from '../../ui/namespaces/colour.ts'
+import { worstFirst } from '../../ui/namespaces/health.ts'
 import { isNamespaceName } from '../../ui/namespaces/rules.ts'
 import { verdictOf, type Facts } from '../../ui/overview/verdict.ts'
 
@@ -35,6 +37,8 @@ test.each([
   [{ FailingNodes: 1 }, 'trouble-elsewhere', 'warning'],
   [{ FailingServices: 1 }, 'trouble-elsewhere', 'warning'],
   [{ FailingServices: 1, DownServices: 1 }, 'outage-elsewhere', 'critical'],
+  [{ Production: true, FailingServices: 1 }, 'trouble-elsewhere', 'warning'],
+  [{ Production: true, FailingServices: 1, DownServices: 1 }, 'production-outage', 'critical'],
 ])('with %j in another namespace, the headline is %s', (counts, kind, state) => {
   expect(verdictOf({ ...calm, otherNamespaces: [{ ...prod, ...counts }] })).toMatchObject({ kind, state })
 })
@@ -61,4 +65,23 @@ test('an import refuses a file that names another namespace', async () => {
 test('the page accepts only names that the agent does', () => {
   const names = ['', '1', 'a-b', '-a', 'a-', 'Dev', 'a.b', 'a_b', '*', 'a'.repeat(63), 'a'.repeat(64)]
   expect(names.filter(isNamespaceName)).toEqual(['1', 'a-b', 'a'.repeat(63)])
+})
+
+test.each(['everything', 'services'] as const)('with %s hidden, the headline is not green', (hidden) => {
+  expect(verdictOf({ ...calm, hidden })).toMatchObject({ kind: `${hidden}-hidden`, state: 'warning' })
+})
+
+test('outages come before lesser failures, and production before the others', () => {
+  const expected = [
+    { Production: true, DownServices: 1 },
+    { DownServices: 9 },
+    { Production: true, FailingNodes: 1 },
+    { FailingServices: 9 },
+  ].map((counts) => ({ ...prod, ...counts }))
+  expect(expected.toReversed().sort(worstFirst)).toEqual(expected)
+})
+
+test('the usual environments have different colours', () => {
+  const names = ['default', 'dev', 'test', 'qa', 'beta', 'staging', 'prod']
+  expect(new Set(names.map(hueOf)).size).toBe(names.length)
 })

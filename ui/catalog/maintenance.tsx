@@ -78,6 +78,7 @@ function start(target: Target): Action {
     ],
     fields: <OriginFields isFirst />,
     name: say('startMaintenance'),
+    coversAllNamespaces: !ServiceID && isInDefault(),
     async run(valueOf) {
       const [reason, TTL] = [valueOf('reason'), valueOf('ttl')]
       // Older servers do not support overrides. The maintenance mode of an agent cannot expire, and would
@@ -118,6 +119,7 @@ function end(target: Target, { isHere, isOverride }: { isHere: boolean; isOverri
   return {
     title,
     about: [about, !id && <NodeReach node={node} />],
+    coversAllNamespaces: !id && isInDefault(),
     name: title,
     isHarmless: true,
     async run() {
@@ -139,6 +141,7 @@ function removal({ Node, ServiceID }: Target, hasAgent: boolean): Action {
       !ServiceID && hasAgent && <NodeReach node={Node} />,
     ],
     name: title,
+    coversAllNamespaces: !ServiceID && hasAgent && isInDefault(),
     async run() {
       // Otherwise gossip would bring the node back. That happens only in `default`, and leaving affects all namespaces.
       if (!ServiceID && hasAgent && isInDefault())

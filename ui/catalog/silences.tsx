@@ -6,7 +6,7 @@ import { useOptional } from '../data/live.ts'
 import { request } from '../data/request.ts'
 import { NodeReach } from '../namespaces/reach.tsx'
 import type { Actions } from '../parts/actions.tsx'
-import { nodeLink, serviceLink } from '../parts/addresses.ts'
+import { isInDefault, nodeLink, serviceLink } from '../parts/addresses.ts'
 import { dateOf, say, sentence, verbatim } from '../parts/language.tsx'
 import { OriginFields, OriginLine } from './origin.tsx'
 
@@ -104,6 +104,7 @@ function SilenceRow({
       title: say('endSilence'),
       about: sentence('silenceEnds', { name: node || service }),
       name: say('endSilence'),
+      coversAllNamespaces: Boolean(silence.Node) && isInDefault(),
       isHarmless: true,
       run: () => send(request('DELETE /v1/health/silence', { query: node ? { node } : { service } })),
     })
@@ -128,6 +129,7 @@ export function askToSilence(kind: Kind, name: string, actions: Actions): void {
         : sentence('silenceOfService', { name }),
     fields: <OriginFields isFirst isRequired />,
     name: say('silence'),
+    coversAllNamespaces: kind === 'node' && isInDefault(),
     isHarmless: true,
     run: (valueOf) =>
       send(

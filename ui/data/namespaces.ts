@@ -25,8 +25,14 @@ export function namesIn({ value }: Live<Namespace[]>): readonly string[] {
 export const hasNamespaces = (list: Live<Namespace[]>): boolean =>
   namesIn(list).some((name) => name !== defaultNamespace)
 
-export const useSummaries = (isNeeded: boolean): Live<NamespaceSummary[]> =>
-  useOptional(isNeeded && request('GET /v1/internal/ui/namespaces'), intervalMs)
+export const recordIn = ({ value }: Live<Namespace[]>, name: string): Namespace | undefined =>
+  Array.isArray(value) ? value.find(({ Name }) => Name === name) : undefined
+
+export const isProductionIn = (list: Live<Namespace[]>, name: string): boolean =>
+  recordIn(list, name)?.Production ?? false
+
+export const useSummaries = (isNeeded: boolean, everyMs = intervalMs): Live<NamespaceSummary[]> =>
+  useOptional(isNeeded && request('GET /v1/internal/ui/namespaces'), everyMs)
 
 /** An empty `ns` lets the agent choose. Unlike `/v1/agent/self`, this needs no permission. */
 const homeProbe = request('GET /v1/agent/checks', { query: { ns: '', filter: 'CheckID == ""' } })

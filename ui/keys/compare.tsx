@@ -5,7 +5,7 @@ import { isSame } from '../../src/key-plan/content.ts'
 import type { Edit } from '../../src/key-plan/plan.ts'
 import { useDatacenters } from '../data/cluster.ts'
 import { useOptional } from '../data/live.ts'
-import { namesIn, useNamespaces } from '../data/namespaces.ts'
+import { isProductionIn, namesIn, useNamespaces } from '../data/namespaces.ts'
 import { request } from '../data/request.ts'
 import { scopeKey } from '../data/scope.ts'
 import { firstFew } from '../history/names.tsx'
@@ -21,11 +21,13 @@ import {
   withParameters,
 } from '../parts/addresses.ts'
 import { say, sentence } from '../parts/language.tsx'
+import { namespaceOfView } from '../parts/navigation.ts'
 import { secret } from '../parts/session.ts'
 import { inSlices, useTask } from '../parts/task.ts'
 import { comparisonOf, type Comparison } from './comparison.ts'
 import { EditList, SkippedKeys } from './edit-list.tsx'
 import { folderOf } from './folder-names.ts'
+import { NameSelect } from './name-select.tsx'
 import { HiddenKeys, Unfinished } from './notices.tsx'
 import { deletingLabelOf } from './plan-label.ts'
 import { readFolder, type Place } from './requests.ts'
@@ -159,31 +161,6 @@ function SourceForm({ pair, datacenters, onSubmit }: SourceFormProps): Component
   )
 }
 
-interface NameSelectProps {
-  readonly label: string
-  readonly names: readonly string[]
-  readonly value: string
-  readonly onChange: (name: string) => void
-}
-
-/** Shown only if there is a choice. */
-function NameSelect({ label, names, value, onChange }: NameSelectProps): ComponentChildren {
-  const options = [...new Set([...names, value])]
-  if (options.length === 1) return undefined
-  return (
-    <label class="field">
-      {label}
-      <select translate={false} value={value} onChange={(event) => onChange(event.currentTarget.value)}>
-        {options.map((name) => (
-          <option key={name} value={name}>
-            {name}
-          </option>
-        ))}
-      </select>
-    </label>
-  )
-}
-
 async function compare({ source, target }: Pair, signal?: AbortSignal): Promise<Comparison> {
   const isNested = source.folder.startsWith(target.folder) || target.folder.startsWith(source.folder)
   if (isNested && scopeKey(source) === scopeKey(target))
@@ -196,11 +173,15 @@ function Result({ pair, round, review }: { pair: Pair; round: number; review: Re
   const { value, error } = useTask((signal) => compare(pair, signal), [round, review.writes.value, secret()])
   // Outlives a write and a refresh, so that a key that the user has left out is not selected again.
   const [choices, setChoices] = useState<ReadonlyMap<string, boolean>>(new Map())
-  if (!value) return <Unfinished error={error} />
+  const namespaces = useNamespaces()
+  if (!value || namespaces.status === 'pending') return <Unfinished error={error} />
+  // With every key ticked and its value folded, two clicks would copy beta's database address into production.
+  const isProduction = isProductionIn(namespaces, pair.target.namespace)
+  const mayBeProduction = isProduction || (!namespaces.value && namedNamespace() !== '')
   const { edits, copyable, unchanged, skipped, isSourcePartial, isTargetPartial, isSourceEmpty } = value
   const { source, target } = namesOf(pair)
   const isChosen = (edit: Edit): boolean =>
-    copyable.has(edit) && (choices.get(idOf(edit)) ?? edit.after !== undefined)
+    copyable.has(edit) && (choices.get(idOf(edit)) ?? (!mayBeProduction && edit.after !== undefined))
   const choose = (some: Iterable<Edit>, isOn: boolean): void =>
     setChoices(new Map([...choices, ...[...some].map((edit) => [idOf(edit), isOn] as const)]))
   const chosen = edits.filter(isChosen)
@@ -215,10 +196,19 @@ function Result({ pair, round, review }: { pair: Pair; round: number; review: Re
   // The comparison may be old, and check-and-set guards only the target. Without a new read, the copy would
   // write a typo that a colleague has corrected, and delete a key that the source has gained.
   const copy = (): void => {
-    if (chosen.length > 0) void review.open(async () => copyOf(pair, await compare(pair), chosen))
+    if (chosen.length > 0)
+      void review.open(async () => ({
+        ...copyOf(pair, await compare(pair), chosen),
+        showsValues: isProduction,
+      }))
   }
   return (
     <>
+      {isProduction && copyable.size > 0 && (
+        <p class="notice warning of-keys">
+          {sentence('copyIntoProduction', { name: pair.target.namespace })}
+        </p>
+      )}
       {isSourcePartial && <HiddenKeys>{sentence('sourcePartial', { source })}</HiddenKeys>}
       {isTargetPartial && <HiddenKeys>{sentence('targetPartial', { target })}</HiddenKeys>}
       {isSourceEmpty && !isSourcePartial && (
@@ -247,6 +237,7 @@ function Result({ pair, round, review }: { pair: Pair; round: number; review: Re
       <EditList
         edits={edits}
         folder={pair.target.folder}
+        startsOpen={isProduction}
         labelOf={labelOf}
         isUnsure={isUnsure}
         controlOf={(edit) => (
@@ -266,6 +257,12 @@ function Result({ pair, round, review }: { pair: Pair; round: number; review: Re
 /** The choice to write a key never turns into one to delete it. */
 const idOf = ({ key, after }: Edit): string => `${after ? '+' : '-'}${key}`
 
+function buttonOf(edits: readonly Edit[], target: Place): Pick<Proposal, 'name' | 'namesNamespace'> {
+  const [deleting, count] = [deletingLabelOf(edits, 'copyAndDelete'), edits.length]
+  if (deleting || namespaceOfView() === '') return { name: deleting ?? say('copyKeys', { count }) }
+  return { name: say('copyKeysTo', { count, name: target.namespace }), namesNamespace: true }
+}
+
 function copyOf(pair: Pair, { copyable, isTargetPartial }: Comparison, chosen: readonly Edit[]): Proposal {
   const ids = new Set(chosen.map(idOf))
   const edits = [...copyable].filter((edit) => ids.has(idOf(edit)))
@@ -276,7 +273,7 @@ function copyOf(pair: Pair, { copyable, isTargetPartial }: Comparison, chosen: r
   )
   return {
     title: edits.length > 0 ? say('copyQuestion', { count: edits.length }) : say('nothingToCopy'),
-    name: deletingLabelOf(edits, 'copyAndDelete') ?? say('copyKeys', { count: edits.length }),
+    ...buttonOf(edits, pair.target),
     about: (
       <>
         <p>{sentence('copyDirection', namesOf(pair))}</p>

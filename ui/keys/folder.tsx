@@ -26,6 +26,7 @@ const contents = {
   keys: FolderContents,
   changes: lazy(async () => (await import('./changes.tsx')).ChangesTab),
   compare: lazy(async () => (await import('./compare.tsx')).CompareTab),
+  'side-by-side': lazy(async () => (await import('./side-by-side/tab.tsx')).SideBySideTab),
   search: lazy(async () => (await import('./value-search.tsx')).SearchTab),
 }
 

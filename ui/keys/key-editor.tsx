@@ -2,6 +2,7 @@
 import type { ComponentChildren } from 'preact'
 import { send } from '../data/client.ts'
 import { request } from '../data/request.ts'
+import { withNamespace } from '../namespaces/label.tsx'
 import type { Actions } from '../parts/actions.tsx'
 import { ResumedDraft } from '../parts/draft-notices.tsx'
 import { say } from '../parts/language.tsx'
@@ -98,7 +99,7 @@ export function KeyEditor(props: KeyEditorProps): ComponentChildren {
 
 function saveLabel({ base, state }: Draft, isFaulty: boolean): string {
   if (state !== 'open') return say('saving')
-  return say(isFaulty ? 'saveAnyway' : base === 0 ? 'create' : 'save')
+  return withNamespace(say(isFaulty ? 'saveAnyway' : base === 0 ? 'create' : 'save'))
 }
 
 interface ConflictProps {

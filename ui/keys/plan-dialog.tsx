@@ -6,6 +6,7 @@ import type { Outcome } from '../../src/key-plan/apply.ts'
 import { actionOf, type Edit } from '../../src/key-plan/plan.ts'
 import { scopeKey, shownScope, type Scope } from '../data/scope.ts'
 import { firstFew } from '../history/names.tsx'
+import { withNamespace } from '../namespaces/label.tsx'
 import { changeLink, folderLink } from '../parts/addresses.ts'
 import { DialogTitle } from '../parts/dialog-title.tsx'
 import { placeOf } from '../parts/focus.ts'
@@ -64,7 +65,8 @@ function Success({ outcome: { applied } }: { outcome: Outcome }): ComponentChild
 }
 
 function PlanDialog({ plan, review }: { plan: OpenPlan; review: Review }): ComponentChildren {
-  const { title, name, about, edits, failed } = plan
+  const { title, about, edits, failed } = plan
+  const name = plan.namesNamespace ? plan.name : withNamespace(plan.name)
   const activity = review.activity.value
   const isWriting = activity === 'writing'
   const [dialog, cancel] = [useRef<HTMLDialogElement>(null), useRef<HTMLButtonElement>(null)]
@@ -115,7 +117,7 @@ const labels = { create: 'toCreate', change: 'toChange', delete: 'toDelete' } as
 
 /** Keys that lose their value come first. */
 function PlannedEdits({
-  plan: { edits, batches, isTargetPartial = false },
+  plan: { edits, batches, isTargetPartial = false, showsValues = false },
 }: {
   plan: OpenPlan
 }): ComponentChildren {
@@ -131,6 +133,7 @@ function PlannedEdits({
       </p>
       <EditList
         edits={[...remove, ...change, ...create]}
+        startsOpen={showsValues}
         isUnsure={isUnsure}
         labelOf={(edit) => say(isUnsure(edit) ? 'toCreateUnlessHidden' : labels[actionOf(edit)])}
       />

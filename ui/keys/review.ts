@@ -12,6 +12,9 @@ export interface Proposal {
   readonly title: string
   /** Of the button. */
   readonly name: string
+  /** The name already says in which namespace it writes. */
+  readonly namesNamespace?: boolean
+  readonly showsValues?: boolean
   readonly about: ComponentChildren
   readonly edits: readonly Edit[]
   /** A key that seems new may only be hidden. */

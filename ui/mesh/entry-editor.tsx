@@ -5,6 +5,7 @@ import type { ConfigEntry } from '../api.d.ts'
 import type { Live } from '../data/live.ts'
 import { DifferenceView } from '../keys/difference-view.tsx'
 import { Changes, CodeField, FaultNotice, useSyntaxFault } from '../keys/editor.tsx'
+import { withNamespace } from '../namespaces/label.tsx'
 import { ActionOutlet, useActions } from '../parts/actions.tsx'
 import { entryLink, parameter, viewLink } from '../parts/addresses.ts'
 import { ResumedDraft } from '../parts/draft-notices.tsx'
@@ -88,7 +89,7 @@ export function EntryEditor({
       <ActionOutlet actions={actions} />
       <span class="actions">
         <button class="main" aria-disabled={isSaving || undefined} onClick={() => save()}>
-          {say('save')}
+          {withNamespace(say('save'))}
         </button>
         <button onClick={discard}>{say(isChanged(draft) ? 'discardDraft' : 'cancel')}</button>
       </span>

@@ -4,6 +4,7 @@ import { useLayoutEffect } from 'preact/hooks'
 import type { Intention } from '../api.d.ts'
 import { useLive, useOptional, type Live } from '../data/live.ts'
 import { request } from '../data/request.ts'
+import { withNamespace } from '../namespaces/label.tsx'
 import { ActionOutlet, useActions } from '../parts/actions.tsx'
 import { entryLink, viewLink } from '../parts/addresses.ts'
 import { DraftOffer } from '../parts/draft-notices.tsx'
@@ -129,7 +130,7 @@ function PermissionsForm({
       )}
       <ActionOutlet actions={actions} />
       <span class="actions">
-        <button class="main">{say('save')}</button>
+        <button class="main">{withNamespace(say('save'))}</button>
         <button type="button" onClick={leave}>
           {say(handle.isUnsaved() ? 'discardDraft' : 'cancel')}
         </button>

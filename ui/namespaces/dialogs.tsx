@@ -25,6 +25,12 @@ async function warningsOf(write: ApiRequest<Namespace>): Promise<readonly string
 
 const bytesOf = (typed: string): number => Math.round(Number(typed) * MiB)
 
+/** An untouched box sends nothing: it would undo a colleague's change, and servers of 0.9.0 refuse the field. */
+function changeOfMark(ticked: string, wasMarked = false): { Production?: boolean } {
+  const isMarked = ticked !== ''
+  return isMarked === wasMarked ? {} : { Production: isMarked }
+}
+
 export function creation(taken: readonly string[], onSaved: OnSaved): Action {
   // The servers would replace the description and the limit of a namespace with this name.
   const faultOf = (name: string): string =>
@@ -46,7 +52,12 @@ export function creation(taken: readonly string[], onSaved: OnSaved): Action {
     isHarmless: true,
     async run(valueOf) {
       const name = valueOf('namespace')
-      const body = { Name: name, Description: valueOf('description'), MaxBytes: bytesOf(valueOf('limit')) }
+      const body = {
+        Name: name,
+        Description: valueOf('description'),
+        MaxBytes: bytesOf(valueOf('limit')),
+        ...changeOfMark(valueOf('production')),
+      }
       onSaved({ name, isNew: true, warnings: await warningsOf(request('PUT /v1/namespace', { body })) })
     },
   }
@@ -62,7 +73,13 @@ export function change(record: Namespace, onSaved: OnSaved): Action {
     isHarmless: true,
     async run(valueOf) {
       const MaxBytes = name === defaultNamespace ? 0 : bytesOf(valueOf('limit'))
-      const body = { ...record, Description: valueOf('description'), MaxBytes }
+      const { Production: wasMarked, ...kept } = record
+      const body = {
+        ...kept,
+        Description: valueOf('description'),
+        MaxBytes,
+        ...changeOfMark(valueOf('production'), wasMarked),
+      }
       const warnings = await warningsOf(request('PUT /v1/namespace/{name}', { path: { name }, body }))
       onSaved({ name, isNew: false, warnings })
     },
@@ -146,6 +163,10 @@ function Settings({ record }: { record?: Namespace }): ComponentChildren {
           />
         </label>
       )}
+      <label class="production-choice">
+        <input name="production" type="checkbox" defaultChecked={record?.Production ?? false} />
+        {say('production')} <small>{say('productionMeans')}</small>
+      </label>
     </>
   )
 }

@@ -3,20 +3,23 @@ import type { ComponentChildren } from 'preact'
 import { useMemo } from 'preact/hooks'
 import type { NamespaceSummary } from '../api.d.ts'
 import { hasFailed, type Live } from '../data/live.ts'
-import { hasNamespaces, useNamespaces, useSummaries } from '../data/namespaces.ts'
+import { hasNamespaces, isProductionIn, useNamespaces, useSummaries } from '../data/namespaces.ts'
 import { facts } from '../history/names.tsx'
 import { shownNamespace, viewLink } from '../parts/addresses.ts'
-import { list, say, sentence, verbatim } from '../parts/language.tsx'
+import { list, say, sentence } from '../parts/language.tsx'
 import { useFirst } from '../parts/show-more.tsx'
 import { StateMark, stateWord } from '../parts/states.tsx'
 import { useSteadyRows } from '../parts/steady-rows.ts'
-import { isFailing, stateOfNamespace, worstFirst } from './health.ts'
+import { isFailing, stateOfNamespace, worstFirst, type Hidden } from './health.ts'
+import { hiddenIn } from './hidden.tsx'
+import { NamespaceLabel } from './label.tsx'
 
 const rowsAtOnce = 3
 
 interface Elsewhere {
   /** The worst comes first. */
   readonly others: readonly NamespaceSummary[]
+  readonly here: { readonly isProduction: boolean; readonly hidden: Hidden | undefined }
   readonly sources: readonly Live<unknown>[]
 }
 
@@ -27,8 +30,9 @@ export function useElsewhere(): Elsewhere {
     () => (summaries.value ?? []).filter(({ Name }) => Name !== shown).sort(worstFirst),
     [summaries.value, shown],
   )
-  if (hasNamespaces(all)) return { others, sources: [summaries] }
-  return { others, sources: isBlocked(all) ? [] : [all] }
+  const here = { isProduction: isProductionIn(all, shown), hidden: hiddenIn(summaries, shown) }
+  if (hasNamespaces(all)) return { others, here, sources: [summaries] }
+  return { others, here, sources: isBlocked(all) ? [] : [all] }
 }
 
 /** A proxy may pass only the paths of releases without namespaces. That says nothing about the cluster's health. */
@@ -76,7 +80,7 @@ export function FailuresElsewhere({ isForAlerts = false }: { isForAlerts?: boole
           <li key={each.Name}>
             <a class="row" href={viewLink(hasAlerts(each) ? 'alerts' : '', each.Name)}>
               <StateMark state={isFailing(each) ? stateOfNamespace(each) : 'warning'} />
-              <b>{verbatim(each.Name)}</b> <span>{failuresOf(each)}</span>
+              <NamespaceLabel name={each.Name} /> <span>{failuresOf(each)}</span>
             </a>
           </li>
         ))}

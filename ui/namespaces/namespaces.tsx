@@ -16,10 +16,13 @@ import { useTitle } from '../parts/navigation.ts'
 import { RowMark, StateMark } from '../parts/states.tsx'
 import { change, contentsOf, creation, deletion, type Saved } from './dialogs.tsx'
 import { failuresOf } from './elsewhere.tsx'
-import { isFailing, stateOfNamespace, worstFirst } from './health.ts'
+import { isFailing, stateOfNamespace, worstFirst, type Hidden } from './health.ts'
+import { hiddenIn } from './hidden.tsx'
+import { NamespaceLabel } from './label.tsx'
 import { MiB, defaultNamespace } from './rules.ts'
 
 const nearlyFull = 0.8
+const hiddenTexts = { everything: 'nothingReadable', services: 'noServiceReadable' } as const
 
 interface Item {
   readonly record: Namespace
@@ -33,6 +36,7 @@ function itemsOf(records: readonly Namespace[], summaries: readonly NamespaceSum
       .filter(isFailing)
       .sort(worstFirst)
       .map(({ Name }) => Name),
+    ...records.filter(({ Production }) => Production).map(({ Name }) => Name),
     defaultNamespace,
   ]
   const rankOf = ({ Name }: Namespace): number => (first.includes(Name) ? first.indexOf(Name) : first.length)
@@ -82,6 +86,7 @@ export function NamespacesView(): ComponentChildren {
             <Row
               key={item.record.Name}
               {...item}
+              hidden={hiddenIn(summaries, item.record.Name)}
               isOutdated={isOutdated}
               actions={actions}
               onSaved={setSaved}
@@ -121,14 +126,15 @@ function Outcome({ name, isNew, warnings }: Saved): ComponentChildren {
 }
 
 interface RowProps extends Item {
+  readonly hidden: Hidden | undefined
   readonly isOutdated: boolean
   readonly actions: Actions
   readonly onSaved: (saved: Saved) => void
 }
 
-function Row({ record, summary, isOutdated, actions, onSaved }: RowProps): ComponentChildren {
+function Row({ record, summary, hidden, isOutdated, actions, onSaved }: RowProps): ComponentChildren {
   const { Name: name, Description: description, Usage: usage } = record
-  const state = summary && stateOfNamespace(summary)
+  const state = summary && (!hidden || isFailing(summary)) ? stateOfNamespace(summary) : undefined
   const askToDelete = (): Promise<void> => actions.run(async () => actions.ask(await deletion(name)))
   return (
     <li>
@@ -140,19 +146,20 @@ function Row({ record, summary, isOutdated, actions, onSaved }: RowProps): Compo
         )}
         <span class="name">
           <a href={viewLink('', name)}>
-            <b>{verbatim(name)}</b>
+            <NamespaceLabel name={name} />
           </a>
           <small>{verbatim(description)}</small>
         </span>
         <span class={classes('state', state && state !== 'passing' ? state : 'unknown')}>
-          {summary ? failuresOf(summary) || say('noFailuresSeen') : say('healthUnknown')}
+          {(summary && failuresOf(summary)) ||
+            say(hidden ? hiddenTexts[hidden] : summary ? 'noFailuresSeen' : 'healthUnknown')}
         </span>
         {usage && <Usage usage={usage} />}
         <span class="amount">
           <button aria-label={`${say('edit')} ${name}`} onClick={() => actions.ask(change(record, onSaved))}>
             {say('edit')}
           </button>
-          {name !== defaultNamespace && (
+          {name !== defaultNamespace && !record.Production && (
             <button class="destructive" aria-label={`${say('delete')} ${name}`} onClick={askToDelete}>
               {say('delete')}
             </button>

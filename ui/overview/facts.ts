@@ -49,11 +49,14 @@ export function useFacts(
     calls: graph.value && callsOf(graph.value),
     events,
     otherNamespaces: elsewhere.others,
+    isProduction: elsewhere.here.isProduction,
+    hidden: elsewhere.here.hidden,
     isOutsideDefault: !isInDefault(),
     isOutdated: lostAt.value !== undefined || sources.some(hasFailed),
     gap: gapOf([...sources, leadersView, conditions.source, ofNodes.source, graph, ...elsewhere.sources]),
     isPartial:
       mayOmit(health.summaries, ...members.sources, conditions.source, graph, ...elsewhere.sources) ||
+      elsewhere.others.some(({ ServicesHidden }) => ServicesHidden) ||
       conditions.source.status === 'denied',
   }
   const facts = useMemo(() => current, Object.values(current))

@@ -1,9 +1,11 @@
 /** The state of the cluster in one sentence. */
 import type { ComponentChildren } from 'preact'
-import { facts } from '../history/names.tsx'
+import { facts, firstFew } from '../history/names.tsx'
 import { downIn, type Incident } from '../incidents/incidents.ts'
 import { failureOf } from '../incidents/suspect.ts'
 import { areDown, titleOf } from '../incidents/wording.tsx'
+import { failuresOf } from '../namespaces/elsewhere.tsx'
+import { shownNamespace } from '../parts/addresses.ts'
 import { say, sentence } from '../parts/language.tsx'
 import { StateMark } from '../parts/states.tsx'
 import { outlook } from './servers.tsx'
@@ -45,6 +47,11 @@ export function Headline({ verdict }: { verdict: Verdict }): ComponentChildren {
 function linesOf(verdict: Verdict): [title: ComponentChildren, detail: ComponentChildren] {
   const { kind, count, incidents } = verdict
   const [[first], others, down] = [incidents, incidents.length - 1, downIn(incidents)]
+  if (kind === 'production-outage') return linesOfProduction(verdict)
+  if (kind === 'everything-hidden' || kind === 'services-hidden') {
+    const title = kind === 'everything-hidden' ? 'nothingReadableIn' : 'noServiceReadableIn'
+    return [sentence(title, { name: shownNamespace() }), undefined]
+  }
   if (kind === 'outage-elsewhere' && count === 1)
     return [sentence('outageElsewhere', { name: verdict.downElsewhere[0] }), undefined]
   if (kind !== 'failures')
@@ -60,6 +67,17 @@ function linesOf(verdict: Verdict): [title: ComponentChildren, detail: Component
     return [title, causeOf(first, others, downIn([first]).length === down.length)]
   const { name, affected } = first
   return [title, affected.length > 0 && sentence('causeAffects', { name, count: affected.length })]
+}
+
+function linesOfProduction({
+  productionDown,
+}: Verdict): [title: ComponentChildren, detail: ComponentChildren] {
+  const [first, second] = productionDown
+  if (first && !second) return [sentence('productionOutage', { name: first.Name }), failuresOf(first)]
+  return [
+    say('productionOutages', { count: productionDown.length }),
+    firstFew(productionDown.map(({ Name }) => Name)),
+  ]
 }
 
 function causeOf(incident: Incident, others: number, explainsAll: boolean): ComponentChildren {

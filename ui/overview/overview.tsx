@@ -6,11 +6,11 @@ import { useFeed } from '../history/feed.ts'
 import { IncidentList } from '../incidents/incident-list.tsx'
 import { FailuresElsewhere } from '../namespaces/elsewhere.tsx'
 import { ActionOutlet, useActions } from '../parts/actions.tsx'
-import { isInDefault, namedNamespace, otherDatacenter } from '../parts/addresses.ts'
+import { isInDefault, namedNamespace, otherDatacenter, shownNamespace } from '../parts/addresses.ts'
 import { say, sentence } from '../parts/language.tsx'
 import { useTitle } from '../parts/navigation.ts'
 import { StateMark } from '../parts/states.tsx'
-import { loginAddress } from '../parts/visibility.tsx'
+import { LoginLink, loginAddress } from '../parts/visibility.tsx'
 import { useFacts, useNodeTimelines } from './facts.ts'
 import { Headline } from './headline.tsx'
 import { LastDayFailures } from './last-day.tsx'
@@ -18,8 +18,8 @@ import { Leaders } from './leaders.tsx'
 import { RecentChanges } from './recent-changes.tsx'
 import { Servers } from './servers.tsx'
 import { Tiles } from './tiles.tsx'
-import { verdictOf } from './verdict.ts'
-import { Warnings, useAllConditions } from './warnings.tsx'
+import { verdictOf, type Verdict } from './verdict.ts'
+import { Warnings, useAllConditions, type AllConditions } from './warnings.tsx'
 import { Watches } from './watches.tsx'
 
 export function Overview(): ComponentChildren {
@@ -41,11 +41,14 @@ export function Overview(): ComponentChildren {
         {facts === 'loading' && <p class="empty">{say('loading')}</p>}
       </>
     )
-  const isWorstHere = verdict.downElsewhere.length === 0 && verdict.incidents.some(({ isOutage }) => isOutage)
+  if (facts.hidden === 'everything') return <HealthHidden verdict={verdict} conditions={conditions} />
+  const rivals = facts.isProduction ? verdict.productionDown : verdict.downElsewhere
+  const isWorstHere = rivals.length === 0 && verdict.incidents.some(({ isOutage }) => isOutage)
   const calm = facts.isOutdated ? 'noTroubleKnown' : facts.isPartial ? 'noTroubleVisible' : 'noTrouble'
   return (
     <>
       <Headline verdict={verdict} />
+      {facts.hidden && <HealthHiddenNotice />}
       {!isWorstHere && <FailuresElsewhere />}
       <Warnings conditions={conditions} />
       <ActionOutlet actions={actions} />
@@ -76,6 +79,32 @@ export function Overview(): ComponentChildren {
       />
       {isInDefault() && <Leaders />}
     </>
+  )
+}
+
+/** It has no tiles, because “0 services” would be a guess. */
+function HealthHidden({
+  verdict,
+  conditions,
+}: {
+  verdict: Verdict
+  conditions: AllConditions
+}): ComponentChildren {
+  return (
+    <>
+      <Headline verdict={verdict} />
+      <HealthHiddenNotice />
+      <FailuresElsewhere />
+      <Warnings conditions={conditions} />
+    </>
+  )
+}
+
+function HealthHiddenNotice(): ComponentChildren {
+  return (
+    <p class="notice warning no-rights">
+      {sentence('healthNeedsRights', { name: shownNamespace() })} <LoginLink />
+    </p>
   )
 }
 

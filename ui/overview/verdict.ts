@@ -2,9 +2,9 @@
 import type { Check, NamespaceSummary, RaftConfiguration, Timeline } from '../api.d.ts'
 import { alive, causesOf, type Cause } from '../catalog/causes.ts'
 import { isOfNotifications, needsAction, type ConditionGroup } from '../catalog/condition-groups.ts'
-import { incidentsOf, type Incident, type IncidentFacts } from '../incidents/incidents.ts'
+import { downIn, incidentsOf, type Incident, type IncidentFacts } from '../incidents/incidents.ts'
 import { failureOf } from '../incidents/suspect.ts'
-import { isFailing } from '../namespaces/health.ts'
+import { isFailing, isProductionDown, type Hidden } from '../namespaces/health.ts'
 
 export interface Server {
   readonly name: string
@@ -32,6 +32,9 @@ export interface Facts extends IncidentFacts {
   /** The user may not see everything. */
   readonly isPartial?: boolean
   readonly otherNamespaces?: readonly NamespaceSummary[]
+  /** The open namespace is marked as production. */
+  readonly isProduction?: boolean
+  readonly hidden?: Hidden | undefined
   /** The servers are nodes of `default`, so `nodes` says nothing about them. */
   readonly isOutsideDefault?: boolean
 }
@@ -41,6 +44,9 @@ type Kind =
   | 'no-leader'
   | 'servers-down'
   | 'failures'
+  | 'production-outage'
+  | 'everything-hidden'
+  | 'services-hidden'
   | 'outage-elsewhere'
   | 'trouble-elsewhere'
   | 'servers-in-trouble'
@@ -60,6 +66,8 @@ export interface Verdict {
   readonly incidents: readonly Incident[]
   /** The other namespaces in which a service is down. */
   readonly downElsewhere: readonly string[]
+  /** Those of them that are marked as production. */
+  readonly productionDown: readonly NamespaceSummary[]
 }
 
 export function verdictOf(facts: Facts): Verdict {
@@ -71,8 +79,9 @@ export function verdictOf(facts: Facts): Verdict {
   const downElsewhere = (facts.otherNamespaces ?? [])
     .filter(({ DownServices }) => DownServices > 0)
     .map(({ Name }) => Name)
-  const { kind, count = 0 } =
-    kindOf(facts, servers, incidents, downElsewhere) ?? kindOfConditions(urgent) ?? calm(facts)
+  const productionDown = (facts.otherNamespaces ?? []).filter(isProductionDown)
+  const found = { servers, incidents, downElsewhere, productionDown }
+  const { kind, count = 0 } = kindOf(facts, found) ?? kindOfConditions(urgent) ?? calm(facts)
   const isRed =
     kind === 'no-leader' ||
     downElsewhere.length > 0 ||
@@ -86,20 +95,26 @@ export function verdictOf(facts: Facts): Verdict {
         : isRed && kind !== 'unknown'
           ? 'critical'
           : 'warning'
-  return { kind, count, state, servers, causes, incidents, downElsewhere }
+  return { kind, count, state, causes, ...found }
 }
 
 const isLost = ({ voter, up }: Server) => voter && !up
 
 /** Only the loss of the leader takes priority over failing services. */
 function kindOf(
-  { cluster, isOutdated }: Facts,
-  servers: readonly Server[],
-  incidents: readonly Incident[],
-  downElsewhere: readonly string[],
+  { cluster, isOutdated, isProduction, hidden }: Facts,
+  {
+    servers,
+    incidents,
+    downElsewhere,
+    productionDown,
+  }: Pick<Verdict, 'servers' | 'incidents' | 'downElsewhere' | 'productionDown'>,
 ): { kind: Kind; count?: number } | undefined {
   if (isOutdated) return { kind: 'unknown' }
   if (cluster && !cluster.Servers.some(({ Leader }) => Leader)) return { kind: 'no-leader' }
+  const isProductionDownHere = isProduction && downIn(incidents).length > 0
+  if (productionDown.length > 0 && !isProductionDownHere)
+    return { kind: 'production-outage', count: productionDown.length }
   const count = servers.filter(isLost).length
   const onlyServers = incidents.every(
     (each) =>
@@ -108,7 +123,8 @@ function kindOf(
   if (count > 0 && onlyServers) return { kind: 'servers-down', count }
   if (downElsewhere.length > 0 && !incidents.some(({ isOutage }) => isOutage))
     return { kind: 'outage-elsewhere', count: downElsewhere.length }
-  return incidents.length > 0 ? { kind: 'failures' } : undefined
+  if (incidents.length > 0) return { kind: 'failures' }
+  return hidden && { kind: `${hidden}-hidden` }
 }
 
 function kindOfConditions(urgent: readonly ConditionGroup[]): { kind: Kind; count?: number } | undefined {

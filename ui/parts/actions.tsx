@@ -3,6 +3,7 @@ import { signal } from '@preact/signals'
 import type { ComponentChildren } from 'preact'
 import { useMemo } from 'preact/hooks'
 import { Outage, whenAvailable } from '../data/client.ts'
+import { withNamespace } from '../namespaces/label.tsx'
 import { DialogTitle } from './dialog-title.tsx'
 import { placeOf } from './focus.ts'
 import { say } from './language.tsx'
@@ -15,6 +16,8 @@ export interface Action {
   readonly warning?: ComponentChildren
   /** Other datacenters may replicate what it changes. */
   readonly isReplicated?: boolean
+  /** Its button must not name the open namespace. */
+  readonly coversAllNamespaces?: boolean
   /** Its consequences. */
   readonly about: ComponentChildren
   /** Inputs, for what the action needs to know. */
@@ -86,13 +89,16 @@ export function ActionOutlet({ actions }: { actions: Actions }): ComponentChildr
 /** Closing a dialog, instead of just removing it, restores the focus. */
 const closeAround = (element: Element): void => element.closest('dialog')?.close()
 
+const valueIn = ({ type, checked, value }: HTMLInputElement): string =>
+  type === 'checkbox' && !checked ? '' : value
+
 function Dialog({ action, actions }: { action: Action; actions: Actions }): ComponentChildren {
   const { title, warning, isReplicated, about, name, isHarmless = false, fields, run } = action
   const show = useMounted<HTMLDialogElement>((dialog) => dialog.showModal())
   const submit = (form: HTMLFormElement): void => {
     closeAround(form)
     if (run)
-      void actions.run(() => run((field) => (form.elements.namedItem(field) as HTMLInputElement).value))
+      void actions.run(() => run((field) => valueIn(form.elements.namedItem(field) as HTMLInputElement)))
   }
   return (
     <dialog ref={show} aria-labelledby="question" onClose={() => actions.close()}>
@@ -116,7 +122,7 @@ function Dialog({ action, actions }: { action: Action; actions: Actions }): Comp
           </button>
           {name && (
             <button class={isHarmless ? 'main' : 'danger'} autofocus={isHarmless && !fields}>
-              {name}
+              {action.coversAllNamespaces ? name : withNamespace(name)}
             </button>
           )}
         </span>

@@ -75,7 +75,7 @@ const itemLink = (list: string, name: string) =>
 export const keyLink = (key: string) => viewLink(`kv/${encodeKey(key)}`)
 
 /** A view of a folder other than its keys. */
-export const folderLink = (folder: string, view: 'changes' | 'compare' | 'search') =>
+export const folderLink = (folder: string, view: 'changes' | 'compare' | 'side-by-side' | 'search') =>
   withParameters(keyLink(folder), { view })
 
 /** The change with this index, which wrote this key or one in this folder. */

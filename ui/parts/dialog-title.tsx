@@ -1,8 +1,9 @@
 import type { ComponentChildren } from 'preact'
 import { useDatacenters } from '../data/cluster.ts'
-import { namedNamespace, otherDatacenter } from './addresses.ts'
+import { NamespaceLabel } from '../namespaces/label.tsx'
+import { otherDatacenter } from './addresses.ts'
 import { sentence, verbatim } from './language.tsx'
-import { isSharedView } from './navigation.ts'
+import { namespaceOfView } from './navigation.ts'
 
 interface Props {
   readonly title: string
@@ -14,10 +15,10 @@ interface Props {
 export function DialogTitle({ title, isReplicated }: Props): ComponentChildren {
   const all = useDatacenters() ?? []
   const name = otherDatacenter() || all[0]
-  const namespace = isSharedView() ? '' : namedNamespace()
+  const namespace = namespaceOfView()
   const here = namespace === '' ? 'inNamedDatacenter' : 'inNamedNamespace'
   const text = isReplicated && all.length > 1 ? 'inDatacenterAndReplicas' : here
-  const place = { name: <b>{verbatim(name)}</b>, namespace: <b>{verbatim(namespace)}</b> }
+  const place = { name: <b>{verbatim(name)}</b>, namespace: <NamespaceLabel name={namespace} /> }
   return (
     <>
       <h2 id="question">{title}</h2>

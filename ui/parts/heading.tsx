@@ -1,6 +1,9 @@
 /** The top of a view: links to its parents, its name and its actions. */
 import type { ComponentChildren } from 'preact'
+import { NamespaceLabel } from '../namespaces/label.tsx'
+import { viewLink } from './addresses.ts'
 import { say } from './language.tsx'
+import { namespaceOfView } from './navigation.ts'
 
 export function Heading({
   title,
@@ -24,6 +27,11 @@ export function Breadcrumbs({
 }): ComponentChildren {
   return (
     <nav class="path" aria-label={say('path')}>
+      {namespaceOfView() !== '' && (
+        <a href={viewLink()}>
+          <NamespaceLabel name={namespaceOfView()} />
+        </a>
+      )}
       {steps.map(([title, href]) => (
         <a key={href} href={href}>
           {title}

@@ -1,5 +1,5 @@
 /** Which view is open. */
-import { signal } from '@preact/signals'
+import { computed, signal } from '@preact/signals'
 import { useLayoutEffect } from 'preact/hooks'
 import { isInDefault, root, shownNamespace, urlVersion, withParameters } from './addresses.ts'
 import { fromConsul } from './consul-urls.ts'
@@ -21,6 +21,16 @@ export const openSection = (): string => visit.value.path.split('/')[0] ?? ''
 /** Whether the open view is the same in all namespaces. */
 export const isSharedView = (): boolean => ['access', 'namespaces', 'oidc'].includes(openSection())
 
+/** Set by the shell. A cluster without namespaces never mentions `default`. */
+export const usesNamespaces = signal(false)
+
+const ofView = computed(() =>
+  isSharedView() || (isInDefault() && !usesNamespaces.value) ? '' : shownNamespace(),
+)
+
+/** The name for the title, the breadcrumbs and the buttons of the open view. Empty if they need none. */
+export const namespaceOfView = (): string => ofView.value
+
 function pathHere(): string {
   const path = location.pathname.slice(root.length)
   try {
@@ -36,7 +46,7 @@ function pathHere(): string {
 export function openView(from?: string): void {
   const known = fromConsul(pathHere(), new URLSearchParams(location.search))
   if (known) history.replaceState(null, '', withParameters(`${root}${known.path}`, known.parameters))
-  setTitle('')
+  document.title = product
   urlVersion.value++
   visit.value = { id: visit.value.id + 1, path: pathHere(), url: location.pathname + location.search, from }
 }
@@ -59,12 +69,13 @@ export function followLink(event: MouseEvent): void {
 
 const product = 'Proconsul'
 
-function setTitle(title: string): void {
-  const namespace = isInDefault() || isSharedView() ? [] : [shownNamespace()]
-  document.title = title === '' ? product : [title, ...namespace, product].join(' · ')
+/** Every view sets the title of the window. The namespace comes first, because a narrow tab cuts off the end. */
+export function useTitle(title: string): void {
+  const parts = title === '' ? [] : [namespaceOfView(), title]
+  const text = [...parts, product].filter(Boolean).join(' · ')
+  useLayoutEffect(() => {
+    document.title = text
+  }, [text])
 }
-
-/** Every view sets the title of the window. */
-export const useTitle = (title: string): void => useLayoutEffect(() => setTitle(title), [title])
 
 export const hasViewLoaded = (): boolean => document.title !== product

@@ -11,7 +11,8 @@ export function useFirst<T>(
   const [shownMax, setShownMax] = useState(initially)
   const count = items.length - shownMax
   const showMore = (button: HTMLElement): void => {
-    const last = button.previousElementSibling?.lastElementChild
+    const list = button.previousElementSibling
+    const last = (list?.querySelector(':scope > table > tbody') ?? list)?.lastElementChild
     setShownMax(shownMax + Math.max(100, 5 * initially))
     requestAnimationFrame(() => focusIn(last?.nextElementSibling))
   }

@@ -1,6 +1,7 @@
 /** The application shell: the open view, and everything around it. */
 import type { ComponentChildren } from 'preact'
 import { useLayoutEffect, useMemo, useState } from 'preact/hooks'
+import { NoRightsHere } from '../namespaces/hidden.tsx'
 import { visit } from '../parts/navigation.ts'
 import { self } from '../parts/self.ts'
 import { SearchDialog } from '../search/search.tsx'
@@ -35,6 +36,7 @@ export function App(): ComponentChildren {
       <Banner path={path} />
       <main id="main" key={id}>
         <RightsElsewhere />
+        {section !== '' && <NoRightsHere />}
         {!isUnknown && section !== '' && <Denial />}
         <ErrorBoundary>
           {isUnknown ? <UnknownDatacenter /> : isMissing ? <MissingNamespace /> : view}

@@ -5,7 +5,7 @@ import { language, languages, say, switchLanguage, verbatim } from '../parts/lan
 import { person } from '../parts/reader.ts'
 import { hasAccessControl } from '../parts/self.ts'
 import { DatacenterSelect } from './datacenters.tsx'
-import { NamespaceSelect } from './namespaces.tsx'
+import { NamespaceBar } from './namespace-bar.tsx'
 import { Leadership } from './problems.tsx'
 
 const tabs = [
@@ -33,7 +33,6 @@ export function Header({ section, onSearch }: { section: string; onSearch: () =>
         Proconsul
       </a>
       <DatacenterSelect />
-      <NamespaceSelect />
       <Tabs current={section} />
       <button class="find" title={say('searchAll')} aria-keyshortcuts="Control+K Meta+K" onClick={onSearch}>
         <span>{say('search')}</span>
@@ -52,6 +51,7 @@ export function Header({ section, onSearch }: { section: string; onSearch: () =>
           {name}
         </button>
       ))}
+      <NamespaceBar />
     </header>
   )
 }

@@ -2,7 +2,7 @@
 import type { ComponentChildren } from 'preact'
 import { useLayoutEffect } from 'preact/hooks'
 import { lostAt } from '../data/connection.ts'
-import { hasNamespaces, namesIn, useHome, useNamespaces } from '../data/namespaces.ts'
+import { namesIn, useHome, useNamespaces } from '../data/namespaces.ts'
 import { links } from '../history/names.tsx'
 import { namespaceToName } from '../namespaces/choice.ts'
 import { defaultNamespace } from '../namespaces/rules.ts'
@@ -16,7 +16,7 @@ import {
 } from '../parts/addresses.ts'
 import { Heading } from '../parts/heading.tsx'
 import { say, sentence, verbatim } from '../parts/language.tsx'
-import { isSharedView, navigate, openSection, openView, useTitle, visit } from '../parts/navigation.ts'
+import { isSharedView, openSection, openView, useTitle, visit } from '../parts/navigation.ts'
 import { LoginLink, mayOmit } from '../parts/visibility.tsx'
 
 /** Adds the namespace to an address without one, once the datacenter has any. */
@@ -85,39 +85,5 @@ export function MeshOnlyInDefault(): ComponentChildren {
       <Heading title={say('meshOnlyInDefault')} />
       <a href={withParameter('ns', defaultNamespace)}>{say('openInDefault')}</a>
     </>
-  )
-}
-
-/** No namespace can have this name. */
-const allOption = '*'
-
-/** The same view, if it exists there. */
-function addressIn(name: string): string {
-  if (name === allOption) return viewLink('namespaces')
-  if (['namespaces', 'intentions', 'entries'].includes(openSection())) return viewLink('', name)
-  const { pathname, searchParams } = new URL(location.href)
-  searchParams.set('ns', name)
-  searchParams.delete('change')
-  return `${pathname}?${searchParams}`
-}
-
-export function NamespaceSelect(): ComponentChildren {
-  const all = useNamespaces()
-  if (!hasNamespaces(all) && isInDefault()) return undefined
-  return (
-    <select
-      class="namespaces"
-      aria-label={say('namespace')}
-      title={say('namespace')}
-      value={openSection() === 'namespaces' ? allOption : shownNamespace()}
-      onChange={(event) => navigate(addressIn(event.currentTarget.value))}
-    >
-      <option value={allOption}>{say('allNamespaces')}</option>
-      {[...new Set([...namesIn(all), shownNamespace()])].map((name) => (
-        <option key={name} value={name} translate={false}>
-          {name}
-        </option>
-      ))}
-    </select>
   )
 }

@@ -1,0 +1,21 @@
+/** Which namespaces the table shows. Pure. */
+import { isNamespaceName } from '../../namespaces/rules.ts'
+
+/** Each column loads a whole folder with its values. */
+export const columnsMax = 8
+const columnsAtFirst = 4
+
+interface Known {
+  readonly names: readonly string[]
+  readonly production: readonly string[]
+  readonly open: string
+}
+
+/** `chosen` is from the URL, with commas. Without it, production stands last, as in a promotion. */
+export function columnsOf(chosen: string, { names, production, open }: Known): readonly string[] {
+  const named = [...new Set(chosen.split(',').filter(isNamespaceName))]
+  if (named.length > 0) return named.slice(0, columnsMax)
+  return [...new Set([open, ...production, ...names])]
+    .slice(0, columnsAtFirst)
+    .sort((a, b) => Number(production.includes(a)) - Number(production.includes(b)))
+}
