@@ -54,6 +54,18 @@ test('a namespace is written, updated and read, and only -force removes its data
   expect(await client.namespace.get('qa')).toBeUndefined()
 })
 
+test('files and flags set the mark of production, which -force does not override', async () => {
+  await output(
+    `namespace write ${join(directoryOf({ 'live.hcl': 'name = "live"\nproduction = true' }), 'live.hcl')}`,
+  )
+  expect(await output('namespace update -name=live -description=d')).toContain('Production: true')
+  expect(await attempt('namespace delete -force live')).toMatchObject(saying(1, '-production=false'))
+  expect(await client.namespace.update({ Name: 'live', Production: false })).not.toHaveProperty('Production')
+  expect(await output('namespace update -name=live -production')).toContain('Production: true')
+  await output('namespace update -name=live -production=false')
+  await output('namespace delete live')
+})
+
 test('a promotion fits only the reviewed target, and is undone there', async () => {
   await client.kv.set('shop/colour', 'blue', beta)
   const to = (target: string): string => `-source-namespace=beta -namespace=${target} kv:shop shop`

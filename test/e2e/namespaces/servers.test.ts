@@ -130,6 +130,16 @@ test('a backup restores all namespaces, here and in a new cluster, but not below
   expect((await send(held, 'PUT /v1/namespace', { Name: 'dev' })).code).toBe('cluster.too-old')
 })
 
+test('a server that is held at level 8 refuses the mark of production, but not its absence', async () => {
+  const held = await single(9, ['-hcl=format_level = 8'])
+  await create(held, 'prod')
+  expect(await send(held, 'PUT /v1/namespace/prod', { Production: true })).toMatchObject({
+    code: 'cluster.too-old',
+    text: expect.stringMatching(/needs format level 9.*upgrade s9/),
+  })
+  expect((await send(held, 'PUT /v1/namespace/prod', { Production: false })).status).toBe(200)
+})
+
 test('each datacenter has its own namespaces, and an older one refuses them', async () => {
   const wan = `-retry-join-wan=${server.host}`
   const [west, old] = await Promise.all([
