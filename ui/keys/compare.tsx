@@ -178,20 +178,14 @@ function Result({ pair, round, review }: { pair: Pair; round: number; review: Re
   // With every key ticked and its value folded, two clicks would copy beta's database address into production.
   const isProduction = isProductionIn(namespaces, pair.target.namespace)
   const mayBeProduction = isProduction || (!namespaces.value && namedNamespace() !== '')
-  const { edits, copyable, unchanged, skipped, isSourcePartial, isTargetPartial, isSourceEmpty } = value
-  const { source, target } = namesOf(pair)
+  const { edits, copyable, unchanged } = value
+  const { target } = namesOf(pair)
+  const { isUnsure, labelOf } = labelsOf(pair, value)
   const isChosen = (edit: Edit): boolean =>
     copyable.has(edit) && (choices.get(idOf(edit)) ?? (!mayBeProduction && edit.after !== undefined))
   const choose = (some: Iterable<Edit>, isOn: boolean): void =>
     setChoices(new Map([...choices, ...[...some].map((edit) => [idOf(edit), isOn] as const)]))
   const chosen = edits.filter(isChosen)
-  const isUnsure = ({ before, after }: Edit): boolean =>
-    (!after && isSourcePartial) || (!before && isTargetPartial)
-  const labelOf = (edit: Edit): ComponentChildren => {
-    if (edit.before && edit.after) return say('differs')
-    if (isUnsure(edit)) return sentence('notVisibleIn', { folder: edit.after ? target : source })
-    return sentence('onlyIn', { folder: edit.after ? source : target })
-  }
   const deletingLabel = deletingLabelOf(chosen, 'copyAndDelete')
   // The comparison may be old, and check-and-set guards only the target. Without a new read, the copy would
   // write a typo that a colleague has corrected, and delete a key that the source has gained.
@@ -204,17 +198,7 @@ function Result({ pair, round, review }: { pair: Pair; round: number; review: Re
   }
   return (
     <>
-      {isProduction && copyable.size > 0 && (
-        <p class="notice warning of-keys">
-          {sentence('copyIntoProduction', { name: pair.target.namespace })}
-        </p>
-      )}
-      {isSourcePartial && <HiddenKeys>{sentence('sourcePartial', { source })}</HiddenKeys>}
-      {isTargetPartial && <HiddenKeys>{sentence('targetPartial', { target })}</HiddenKeys>}
-      {isSourceEmpty && !isSourcePartial && (
-        <p class="notice warning of-keys">{sentence('sourceEmpty', { source })}</p>
-      )}
-      <SkippedKeys keys={skipped} />
+      <Notices pair={pair} comparison={value} isProduction={isProduction} />
       <div class="selection">
         <p role="status">
           {say('countDifferences', { count: edits.length })} · {say('countEqual', { count: unchanged })}
@@ -250,6 +234,44 @@ function Result({ pair, round, review }: { pair: Pair; round: number; review: Re
           />
         )}
       />
+    </>
+  )
+}
+
+function labelsOf(pair: Pair, { isSourcePartial, isTargetPartial }: Comparison) {
+  const { source, target } = namesOf(pair)
+  const isUnsure = ({ before, after }: Edit): boolean =>
+    (!after && isSourcePartial) || (!before && isTargetPartial)
+  const labelOf = (edit: Edit): ComponentChildren => {
+    if (edit.before && edit.after) return say('differs')
+    if (isUnsure(edit)) return sentence('notVisibleIn', { folder: edit.after ? target : source })
+    return sentence('onlyIn', { folder: edit.after ? source : target })
+  }
+  return { isUnsure, labelOf }
+}
+
+interface NoticesProps {
+  readonly pair: Pair
+  readonly comparison: Comparison
+  readonly isProduction: boolean
+}
+
+function Notices({ pair, comparison, isProduction }: NoticesProps): ComponentChildren {
+  const { copyable, skipped, isSourcePartial, isTargetPartial, isSourceEmpty } = comparison
+  const { source, target } = namesOf(pair)
+  return (
+    <>
+      {isProduction && copyable.size > 0 && (
+        <p class="notice warning of-keys">
+          {sentence('copyIntoProduction', { name: pair.target.namespace })}
+        </p>
+      )}
+      {isSourcePartial && <HiddenKeys>{sentence('sourcePartial', { source })}</HiddenKeys>}
+      {isTargetPartial && <HiddenKeys>{sentence('targetPartial', { target })}</HiddenKeys>}
+      {isSourceEmpty && !isSourcePartial && (
+        <p class="notice warning of-keys">{sentence('sourceEmpty', { source })}</p>
+      )}
+      <SkippedKeys keys={skipped} />
     </>
   )
 }
