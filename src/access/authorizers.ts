@@ -1,7 +1,7 @@
 import { BoundedMap } from '../base/bounded-map.ts'
 import { defaultNamespace, namespacesMax } from '../base/rules/namespace.ts'
 import { namespacedResources, type Access, type Authorizer, type Resource } from '../ports/access.ts'
-import { rulesIn, type Policy } from './policy.ts'
+import { rankedBlocks, rulesIn, rulesOfBlocks, type Policy } from './policy.ts'
 import { grants, type Rule } from './rule.ts'
 import { merge, RuleSet } from './rule-set.ts'
 
@@ -53,6 +53,28 @@ export function isAllowed(
   return rule ? grants(rule, access) : defaultPolicy === 'allow' && resource !== 'acl'
 }
 
+/**
+ * The merged rules that decide in a namespace.
+ *
+ * A token may be read-only in `namespace_prefix ""`, and then get a block that only denies prod's secrets. That
+ * block displaces the first, so with the default policy `allow`, the token could delete all other keys of prod.
+ * Displaced blocks therefore fill the gaps, closest first. With `deny` they do not: that would grant rights
+ * which the same token lacks on an agent of 0.9.0.
+ */
+export function effectiveRules(
+  policies: readonly Policy[],
+  namespace: string,
+  defaultPolicy: DefaultPolicy,
+): readonly Rule[] {
+  let rules = merge([rulesIn(policies, namespace)])
+  if (defaultPolicy === 'deny') return rules
+  for (const displaced of rankedBlocks(policies, namespace).slice(1)) {
+    const closer = new RuleSet(rules)
+    rules = merge([rules, rulesOfBlocks(displaced).filter((rule) => !closer.covering(rule))])
+  }
+  return rules
+}
+
 /** The authorizer for `default`, which has these merged rules. Those for other namespaces are compiled at their first use. */
 function compile(
   id: string,
@@ -66,7 +88,7 @@ function compile(
     others ??= new BoundedMap({ countMax: namespacesMax })
     const known = others.get(namespace)
     if (known) return known
-    const there = merge([rulesIn(policies, namespace)])
+    const there = effectiveRules(policies, namespace, defaultPolicy)
     const authorizer = new RuleAuthorizer(`${id} in ${namespace}`, there, defaultPolicy, inNamespace)
     others.set(namespace, authorizer)
     return authorizer

@@ -1,18 +1,16 @@
 import { defaultNamespace } from '../base/rules/namespace.ts'
 import type { NamespacedPermission } from '../ports/access.ts'
 import { isAllowed, type DefaultPolicy } from './authorizers.ts'
-import { labelText, rulesIn, type Policy } from './policy.ts'
-import { headOf, isPlain, type Rule } from './rule.ts'
-import { merge, RuleSet } from './rule-set.ts'
-
-export interface NamedPolicy extends Policy {
-  readonly name: string
-}
+import { BlockComparison, displacementText } from './displacement.ts'
+import { labelText, type NamedPolicy } from './policy.ts'
+import { grants, ruleText, type Rule } from './rule.ts'
 
 export interface Explanation {
   readonly allowed: boolean
   /** Undefined where the default policy decides. */
   readonly decidedBy: { readonly policy: string; readonly rule: string } | undefined
+  /** Names a rule that would decide otherwise if its block were not displaced. */
+  readonly displaced?: string
 }
 
 /** Names the rule that allows or denies something, and the policy that has it. */
@@ -21,29 +19,24 @@ export function explain(
   policies: readonly NamedPolicy[],
   defaultPolicy: DefaultPolicy,
 ): Explanation {
-  const rules = new RuleSet(merge([rulesIn(policies, namespace)]))
-  const rule = rules.deciding(resource, access, name)
+  const comparison = new BlockComparison(policies, namespace, defaultPolicy)
+  const rule = comparison.actual.deciding(resource, access, name)
+  const allowed = isAllowed(rule, { resource, access }, defaultPolicy)
+  const rival = comparison.combined.deciding(resource, access, name)
+  const [displacement] = rival && grants(rival, access) !== allowed ? comparison.displacementsOf(rival) : []
   return {
-    allowed: isAllowed(rule, { resource, access }, defaultPolicy),
+    allowed,
     decidedBy: rule && originOf(rule, policies),
+    ...(displacement && { displaced: displacementText(displacement) }),
   }
 }
 
 function originOf(rule: Rule, policies: readonly NamedPolicy[]): Explanation['decidedBy'] {
   for (const { name: policy, rules, blocks } of policies) {
-    if (rules.includes(rule)) return { policy, rule: textOf(rule) }
+    if (rules.includes(rule)) return { policy, rule: ruleText(rule) }
     const block = blocks.find((each) => each.rules.includes(rule))
     if (block?.fault) return { policy, rule: `it cannot be read: ${block.fault}` }
-    if (block) return { policy, rule: `${labelText(block)} { ${textOf(rule)} }` }
+    if (block) return { policy, rule: `${labelText(block)} { ${ruleText(rule)} }` }
   }
   return undefined
-}
-
-/** As it is written in a policy. Rules for intentions are part of the rule for their service. */
-function textOf(rule: Rule): string {
-  const { resource, level, isImplied } = rule
-  if (isPlain(resource)) return `${resource} = "${level}"`
-  if (resource !== 'intention') return `${headOf(rule)} { policy = "${level}" }`
-  const head = headOf({ ...rule, resource: 'service' })
-  return isImplied ? `${head} (implies intentions = "${level}")` : `${head} { intentions = "${level}" }`
 }

@@ -1,5 +1,5 @@
 /** Reads the text of policies: HCL or JSON. */
-import { defaultNamespace, namespaceFault } from '../base/rules/namespace.ts'
+import { defaultNamespace } from '../base/rules/namespace.ts'
 import { exactText } from '../base/syntax/exact-json.ts'
 import { buildHcl } from '../base/syntax/hcl.ts'
 import {
@@ -12,8 +12,16 @@ import {
 import { nearest } from '../base/syntax/nearest.ts'
 import { parseJson } from '../base/text.ts'
 import { isNamespaced, type Resource } from '../ports/access.ts'
-import { labelText, matches, unreadableBlock, type Block, type BlockLabel, type Policy } from './policy.ts'
-import { headOf, isPlain, namedResources, plainResources, type Level, type Rule } from './rule.ts'
+import {
+  isPossibleLabel,
+  labelText,
+  matches,
+  unreadableBlock,
+  type Block,
+  type BlockLabel,
+  type Policy,
+} from './policy.ts'
+import { headOf, isPlain, namedResources, plainResources, ruleText, type Level, type Rule } from './rule.ts'
 
 /**
  * Where a policy comes from. Consul accepts and ignores misspelt rules. In a `request` they are an error; in the `state`
@@ -38,6 +46,7 @@ export function readPolicy(text: string, source: PolicySource): Policy {
       return []
     })
   const blocks = all.filter(isNamespaceBlock).flatMap((member) => namespaceBlocks(member, isStrict))
+  if (isStrict) requirePlainDenies(blocks, named)
   return { rules: [...plain, ...named], blocks }
 }
 
@@ -174,8 +183,11 @@ function readBlock(label: BlockLabel, body: unknown, isRequest: boolean): Block 
       ({ all }) => all,
     )
     if (isStrict) checkLabelOfDeny(label)
-    const unknown = members.map(([key]) => key).filter((key) => !knownInBlock.has(key.toLowerCase()))
-    return { ...label, unknown, rules: members.flatMap((member) => rulesInBlock(member, isStrict)) }
+    const unused = members.map(([key]) => key).filter((key) => !kindInBlock(key))
+    const unknown = unused.filter((key) => !knownInBlock.has(key.toLowerCase()))
+    const ignored = unused.filter((key) => knownInBlock.has(key.toLowerCase()))
+    const rules = members.flatMap((member) => rulesInBlock(member, isStrict))
+    return { ...label, unknown, rules, ...(ignored.length > 0 && { ignored }) }
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error
     const fault = `${labelText(label)}: ${error.message}`
@@ -185,25 +197,43 @@ function readBlock(label: BlockLabel, body: unknown, isRequest: boolean): Block 
 }
 
 function checkLabelOfDeny(label: BlockLabel): void {
-  if (matches(label, defaultNamespace)) {
+  if (!label.isPrefix && label.name === defaultNamespace) {
     throw new SyntaxError(
-      'blocks never apply to the namespace "default", so the "deny" would have no effect there; move it out of the block, and repeat it in blocks that match only other namespaces',
+      'blocks never apply to the namespace "default", so the "deny" would have no effect there; move it out of the block',
     )
   }
-  const examples = label.isPrefix ? [label.name, `${label.name}a`] : [label.name]
-  if (examples.every((name) => namespaceFault(name) !== undefined)) {
+  if (!isPossibleLabel(label)) {
     throw new SyntaxError(
       'no namespace can have this name, so the "deny" would have no effect; use lower-case letters, digits and inner dashes',
     )
   }
 }
 
-function rulesInBlock([key, value]: Member, isStrict: boolean): readonly Rule[] {
+/** A deny in `namespace_prefix ""` looks as if it covered everything, but alone it leaves `default` open. */
+function requirePlainDenies(blocks: readonly Block[], plain: readonly Rule[]): void {
+  const isWrittenDeny = ({ level, isImplied }: Rule): boolean => level === 'deny' && !isImplied
+  const denied = new Set(plain.filter(isWrittenDeny).map(headOf))
+  for (const block of blocks) {
+    if (block.fault !== undefined || !matches(block, defaultNamespace)) continue
+    const lone = block.rules.find((rule) => isWrittenDeny(rule) && !denied.has(headOf(rule)))
+    if (!lone) continue
+    throw new SyntaxError(
+      `${labelText(block)}: blocks never apply to the namespace "default", so the "deny" would have no effect there; also write ${ruleText(lone)} outside the block`,
+    )
+  }
+}
+
+function kindInBlock(key: string): Kind | undefined {
   const kind = kinds.get(key.toLowerCase())
-  if (kind && isNamespaced(kind.resource)) return namedRules(kind, value, isStrict)
+  return kind && isNamespaced(kind.resource) ? kind : undefined
+}
+
+function rulesInBlock([key, value]: Member, isStrict: boolean): readonly Rule[] {
+  const kind = kindInBlock(key)
+  if (kind) return namedRules(kind, value, isStrict)
   if (!isStrict || !containsDeny(value)) return []
   const remedy =
-    (!kind && hint(key, kinds.keys())) ||
+    (!kinds.has(key.toLowerCase()) && hint(key, kinds.keys())) ||
     '; a block takes rules for keys, services, sessions, queries and nodes'
   throw new SyntaxError(
     `${JSON.stringify(key)} is ignored in a block, so its "deny" would have no effect${remedy}`,

@@ -31,6 +31,10 @@ export class RuleSet {
     return this.#tables.get(resource)?.forAny(access)
   }
 
+  covering(rule: Rule): Rule | undefined {
+    return this.#tables.get(rule.resource)?.covering(rule)
+  }
+
   /** `operator` rules apply to these two unless they have rules of their own. */
   #inherited(resource: Resource): Rule | undefined {
     return resource === 'mesh' || resource === 'peering'

@@ -29,6 +29,11 @@ export class RuleTable {
     return this.#exact.get(name) ?? this.#longestPrefix(name)
   }
 
+  /** The rule that decides what `rule` is about, leaving aside exceptions below a prefix. */
+  covering({ name, isPrefix }: Rule): Rule | undefined {
+    return isPrefix ? this.#longestPrefix(name) : this.forName(name)
+  }
+
   /** The deciding rule for all names that begin with `prefix`: any rule that denies one of them decides. */
   forAllBelow(access: Access, prefix: string): Rule | undefined {
     if (prefix !== '') return this.#weakestBelow(access, prefix)

@@ -60,3 +60,12 @@ export function quoted(name: string): string {
 export function isPlain(resource: Resource): boolean {
   return (plainResources as readonly Resource[]).includes(resource)
 }
+
+/** As it is written in a policy. Rules for intentions are part of the rule for their service. */
+export function ruleText(rule: Rule): string {
+  const { resource, level, isImplied } = rule
+  if (isPlain(resource)) return `${resource} = "${level}"`
+  if (resource !== 'intention') return `${headOf(rule)} { policy = "${level}" }`
+  const head = headOf({ ...rule, resource: 'service' })
+  return isImplied ? `${head} (implies intentions = "${level}")` : `${head} { intentions = "${level}" }`
+}

@@ -1,3 +1,4 @@
+import { warningsHeaders } from '../base/warnings-header.ts'
 import { unknownLength, type ApiReply, type ApiRequest } from '../ports/request.ts'
 import { codeHeader } from '../base/error-code.ts'
 import { failure, type RegistryError } from '../base/failure.ts'
@@ -53,4 +54,8 @@ export function notAllowed(method: string, allowed: readonly string[]): ApiReply
 /** Status 307, because after a 301 many clients send a GET or no body, and mistake the response for the result of their write. */
 export function movedReply(path: string, query: string): ApiReply {
   return { ...emptyReply, status: 307, headers: { Location: query === '' ? path : `${path}?${query}` } }
+}
+
+export function withWarnings(reply: ApiReply, warnings: readonly string[]): ApiReply {
+  return { ...reply, headers: { ...reply.headers, ...warningsHeaders(warnings) } }
 }

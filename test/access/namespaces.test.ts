@@ -210,6 +210,27 @@ const table: readonly (readonly [
     'allow',
   ],
   [
+    'displaced blocks decide before the default policy allow',
+    [prefixed('', keys('read')), exact('prod', keys('deny', 's/') + keys('write', 'w/'))],
+    'prod:key:read:a prod:key:write:w/a prod:node:write:a',
+    'prod:key:write:a prod:key:read:s/a',
+    'allow',
+  ],
+  [
+    'the closest of them decides, even against a more specific rule',
+    [prefixed('', keys('read') + keys('read', 'ab')), prefixed('p', keys('write', 'a')), exact('prod', '')],
+    'prod:key:write:ab',
+    'prod:key:write:b',
+    'allow',
+  ],
+  [
+    'they do not restrict a built-in policy',
+    [management, prefixed('', keys('read', 'a')), exact('prod', keys('deny', 's/'))],
+    'prod:key:write:a',
+    'dev:key:write:a',
+    'allow',
+  ],
+  [
     'JSON has the same blocks',
     [
       '{"Namespace": [{"dev": [{"key": {"a": {"policy": "read"}}}]}], "NAMESPACE_PREFIX": {"p": {"key": {"b": {"policy": "read"}}}}}',
@@ -276,6 +297,18 @@ describe('saving a policy', () => {
     'namespace = "dev"',
   ])('accepts %j', (text) => {
     expect(readPolicy(text, 'request').rules).toEqual([])
+  })
+
+  test.for([
+    [keys('deny', 's/'), true],
+    [keys('read', 's/'), false],
+    [keys('deny', 't/'), false],
+    ['key "s/" { policy = "deny" }', false],
+    ['service_prefix "s/" { policy = "deny" }', false],
+  ] as const)('a deny for all namespaces needs the same plain deny: %j', ([plain, isAccepted]) => {
+    const save = () => readPolicy(prefixed('', keys('deny', 's/')) + plain, 'request')
+    if (isAccepted) expect(save().blocks).toHaveLength(1)
+    else expect(save).toThrow('also write key_prefix "s/" { policy = "deny" } outside the block')
   })
 
   test.each([

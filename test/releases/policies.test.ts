@@ -1,4 +1,4 @@
-/** Generated policies, judged by this release and by the code of 0.8.0, which ignores namespace blocks. */
+/** Generated policies, judged by this release, by 0.9.0, and by 0.8.0, which ignores namespace blocks. */
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { builtInPolicies } from '../../src/access/built-in.ts'
@@ -10,13 +10,18 @@ import { seededRandom } from '../../src/base/random.ts'
 import { PolicyCompiler } from '../../src/features/acl/tokens/policy-compiler.ts'
 import { authorizerIn, type Authorizer, type Resource } from '../../src/ports/access.ts'
 import { isFull } from '../support/full.ts'
-import { oldSources } from '../support/old-release.ts'
+import { oldSources, type Release } from '../support/old-release.ts'
 
-const sources = oldSources('0.8.0')
-const old = {
-  ...(await import(join(sources, 'src/features/acl/tokens/policy-compiler.ts'))),
-  ...(await import(join(sources, 'src/access/read-policy.ts'))),
-} as { PolicyCompiler: typeof PolicyCompiler; readPolicy: typeof readPolicy }
+async function codeOf(
+  release: Release,
+): Promise<{ PolicyCompiler: typeof PolicyCompiler; readPolicy: typeof readPolicy }> {
+  const sources = oldSources(release)
+  return {
+    ...(await import(join(sources, 'src/features/acl/tokens/policy-compiler.ts'))),
+    ...(await import(join(sources, 'src/access/read-policy.ts'))),
+  }
+}
+const [old, withBlocks] = [await codeOf('0.8.0'), await codeOf('0.9.0')]
 
 const rounds = isFull ? 10_000 : 300
 const random = seededRandom(1)
@@ -126,7 +131,10 @@ test.for(compilers)(
   },
 )
 
-test('every policy that 0.8.0 accepts can still be saved', () => {
+test.for([
+  ['0.8.0', old],
+  ['0.9.0', withBlocks],
+] as const)('every policy that %s accepts can still be saved', ([, release]) => {
   const isSaved = (read: typeof readPolicy, text: string): boolean => {
     try {
       read(text, 'request')
@@ -136,8 +144,70 @@ test('every policy that 0.8.0 accepts can still be saved', () => {
     }
   }
   const accepted = Array.from({ length: 4 * rounds }, aPolicy).filter(({ rules }) =>
-    isSaved(old.readPolicy, rules),
+    isSaved(release.readPolicy, rules),
   )
   expect(accepted.length).toBeGreaterThan(rounds)
   expect(accepted.filter(({ rules }) => !isSaved(readPolicy, rules))).toEqual([])
+})
+
+/** All match the namespace `xy`, the closest first. */
+const labels = [
+  ['namespace', 'xy'],
+  ['namespace_prefix', 'xy'],
+  ['namespace_prefix', 'x'],
+  ['namespace_prefix', ''],
+] as const
+const overlappingPolicies = (): GrantedPolicy[][] =>
+  labels.map(([key, label]) => some(2, () => written([[key, label, some(4, aRule)]])))
+
+test.for(compilers)(
+  'no token gains a right over 0.9.0, and only "allow" outside default loses any: $policy',
+  ({ policy, now }) => {
+    const before = new withBlocks.PolicyCompiler(policy, silentLogger)
+    let losses = 0
+    for (let round = 0; round < rounds; round++) {
+      const builtIn = round % 4 === 0 ? [{ ...pick(builtInPolicies), record: undefined }] : []
+      const policies = [...overlappingPolicies().flat(), ...some(1, aPolicy), ...builtIn]
+      const [ours, theirs] = [now.compile(policies), before.compile(policies)]
+      for (const namespace of ['default', 'x', 'xy', 'y']) {
+        const rightsOf = (token: Authorizer): Set<string> => {
+          const there = authorizerIn(token, namespace)
+          return new Set([
+            ...allowed(there, [...records, ...shared]).split(' '),
+            there.allowsAnyRecord?.() ? 'any' : '',
+          ])
+        }
+        const [has, had] = [rightsOf(ours), rightsOf(theirs)]
+        const mayLose = policy === 'allow' && namespace !== 'default' && builtIn.length === 0
+        const wrong = mayLose ? has.difference(had) : has.symmetricDifference(had)
+        expect([...wrong], `${namespace} ${JSON.stringify(policies)}`).toEqual([])
+        if (has.size < had.size) losses++
+      }
+    }
+    expect(losses > rounds / 4).toBe(policy === 'allow')
+  },
+)
+
+test('where 0.9.0 falls through to "allow", the answer is the one that it gives without the closer blocks', () => {
+  const now = new PolicyCompiler('allow', silentLogger)
+  const before = (['allow', 'deny'] as const).map(
+    (policy) => new withBlocks.PolicyCompiler(policy, silentLogger),
+  )
+  for (let round = 0; round < rounds; round++) {
+    const ranks = overlappingPolicies()
+    const ours = authorizerIn(now.compile(ranks.flat()), 'xy')
+    const pairs = ranks.map((_, at) =>
+      before.map((each) => authorizerIn(each.compile(ranks.slice(at).flat()), 'xy')),
+    )
+    const wrong: string[] = []
+    for (const resource of records)
+      for (const access of ['read', 'list', 'write'] as const)
+        for (const name of ['', 'a', 'ab', 'abc', 'z']) {
+          // A rule has decided if both default policies give the same answer.
+          const answers = pairs.map((pair) => pair.map((each) => each.allows(resource, access, name)))
+          const expected = answers.find(([open, closed]) => open === closed)?.[0] ?? true
+          if (ours.allows(resource, access, name) !== expected) wrong.push(`${resource}:${access}:${name}`)
+        }
+    expect(wrong, JSON.stringify(ranks)).toEqual([])
+  }
 })

@@ -1,6 +1,6 @@
 import * as records from '../../../src/records/access.ts'
 import { returned } from '../from-record.ts'
-import { done, operation, present, type Topic } from '../operation.ts'
+import { done, operation, present, warnings, type Topic } from '../operation.ts'
 import {
   about,
   duration,
@@ -130,6 +130,7 @@ export const access: Topic = {
     operation('createPolicy', 'PUT /v1/acl/policy', 'Create a policy', {
       body: policyInput,
       returns: policy,
+      headers: warnings,
       examples: [{ body: { Name: 'read-config', Rules: 'key_prefix "config/" { policy = "read" }' } }],
     }),
     operation('listPolicies', 'GET /v1/acl/policies', 'List policies', {
@@ -152,11 +153,13 @@ export const access: Topic = {
       ...byId,
       body: policyInput,
       returns: policy,
+      headers: warnings,
     }),
     operation('deletePolicy', 'DELETE /v1/acl/policy/{id}', 'Delete a policy', { ...byId, returns: done }),
     operation('createToken', 'PUT /v1/acl/token', 'Create a token', {
       body: tokenInput,
       returns: token,
+      headers: warnings,
       examples: [
         { body: { Policies: [{ Name: 'read-config' }], ServiceIdentities: [{ ServiceName: 'shop' }] } },
       ],
@@ -187,17 +190,23 @@ export const access: Topic = {
       ...byAccessor,
       body: tokenInput,
       returns: token,
+      headers: warnings,
     }),
     operation('cloneToken', 'PUT /v1/acl/token/{accessor}/clone', 'Clone a token', {
       ...byAccessor,
       body: object({ 'Description?': "Default: the original's." }),
       returns: token,
+      headers: warnings,
     }),
     operation('deleteToken', 'DELETE /v1/acl/token/{accessor}', 'Delete a token', {
       ...byAccessor,
       returns: done,
     }),
-    operation('createRole', 'PUT /v1/acl/role', 'Create a role', { body: roleInput, returns: role }),
+    operation('createRole', 'PUT /v1/acl/role', 'Create a role', {
+      body: roleInput,
+      returns: role,
+      headers: warnings,
+    }),
     operation('listRoles', 'GET /v1/acl/roles', 'List roles', {
       read,
       parameters: { 'policy?': 'Only roles with the policy of this ID.' },
@@ -213,6 +222,7 @@ export const access: Topic = {
       ...byId,
       body: roleInput,
       returns: role,
+      headers: warnings,
     }),
     operation('deleteRole', 'DELETE /v1/acl/role/{id}', 'Delete a role', { ...byId, returns: done }),
     operation('listPolicyTemplates', 'GET /v1/acl/templated-policies', 'List policy templates', {

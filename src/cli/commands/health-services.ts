@@ -33,25 +33,47 @@ export const healthServices = agentCommand({
     if (args.length > 0)
       throw new CliError(`Too many arguments (expected 0, got ${args.length}); use -service`)
     const { service, failing, filter } = flags
-    const rows = await api.get<TimelineJson[]>('/v1/health/timelines', {
-      gone: true,
-      service,
-      failing,
-      filter,
+    const { body, headers } = await api.send('GET', '/v1/health/timelines', {
+      query: { gone: true, service, failing, filter },
     })
+    const rows = api.read<TimelineJson[]>(body)
     rows.sort((a, b) => urgency(a) - urgency(b) || compareText(a.ServiceName, b.ServiceName))
     if (flags.json) cli.print(`${JSON.stringify(rows, undefined, 2)}\n`)
-    else if (rows.length === 0) cli.printError('No services match the given query.')
-    else cli.print(columns([['Service', 'State', 'Since', 'Healthy', 'Cause'], ...rows.map(rowOf)]))
-    for (const line of await failuresElsewhere(api)) cli.printError(line)
+    else if (rows.length > 0)
+      cli.print(columns([['Service', 'State', 'Since', 'Healthy', 'Cause'], ...rows.map(rowOf)]))
+    const own = api.namespace ?? defaultNamespace
+    const readable = await readableNamespaces(api)
+    if (rows.length === 0) {
+      const blindSpot = blindSpotIn(own, readable, 'x-consul-results-filtered-by-acls' in headers)
+      if (blindSpot) cli.printError(blindSpot)
+      else if (!flags.json) cli.printError('No services match the given query.')
+    }
+    for (const line of failuresElsewhere(own, readable ?? [])) cli.printError(line)
   },
 })
 
-async function failuresElsewhere(api: AgentApi): Promise<readonly string[]> {
-  const own = api.namespace ?? defaultNamespace
-  // Releases before 0.9.0 lack the endpoint, and the list above is valid without it.
-  const all = await api.get<NamespaceSummary[]>('/v1/internal/ui/namespaces').catch(() => [])
-  if (!Array.isArray(all)) return []
+/** Undefined if unknown. Releases before 0.9.0 lack the endpoint, and the list of services is valid without it. */
+async function readableNamespaces(api: AgentApi): Promise<readonly NamespaceSummary[] | undefined> {
+  const all = await api.get<NamespaceSummary[]>('/v1/internal/ui/namespaces').catch(() => undefined)
+  return Array.isArray(all) ? all : undefined
+}
+
+/** ACLs filter a list instead of refusing it, so without this, an outage that the token cannot see looks like health. */
+function blindSpotIn(
+  namespace: string,
+  readable: readonly NamespaceSummary[] | undefined,
+  isFiltered: boolean,
+): string | undefined {
+  const place = namespace === defaultNamespace ? '' : `, in a block namespace "${namespace}"`
+  const remedy = `It needs service:read, and node:read for all nodes${place}.`
+  if (readable?.every(({ Name }) => Name !== namespace))
+    return `This token can read nothing in namespace ${namespace}, so the health there is unknown. ${remedy}`
+  return isFiltered
+    ? `No services match among those that this token can read; others are hidden. ${remedy}`
+    : undefined
+}
+
+function failuresElsewhere(own: string, all: readonly NamespaceSummary[]): readonly string[] {
   return all
     .filter(({ Name, FailingServices }) => Name !== own && FailingServices > 0)
     .map(({ Name, FailingServices, Failing }) => {

@@ -9,6 +9,14 @@ type Context = Pick<RegistryContext, 'registry' | 'defaultPolicy'>
 
 const namesMax = 10
 
+const adviceIfOpen = (namespace: string): string =>
+  `acl.default_policy is "allow", so anybody can read and change "${namespace}", even with a deny outside a namespace block, and can delete it. ` +
+  'Give each token, including the anonymous one, a block that denies it, and operator = "read" outside the block. Or set the default policy to "deny".'
+
+const adviceIfClosed = (namespace: string): string =>
+  `The tokens for people, metrics, DNS and alerts, and the agents' default tokens, need a namespace block to see "${namespace}"; without one, they miss its failures. ` +
+  `For an agent's own token, node:write in default is enough. A token with operator:write can delete the namespace even without a block.`
+
 export async function accessWarnings(
   context: Context,
   rights: Rights,
@@ -16,9 +24,7 @@ export async function accessWarnings(
 ): Promise<readonly string[]> {
   if (!rights.authorizer) return []
   const ofDefaultPolicy =
-    context.defaultPolicy === 'allow'
-      ? `acl.default_policy is "allow", so anybody can read and change "${namespace}", even with a deny outside a namespace block. Add a block that denies it to each token, including the anonymous one, or set the default policy to "deny".`
-      : `The tokens for DNS and alerts, and the agents' default tokens, need a namespace block to see "${namespace}". For an agent's own token, node:write in default is enough.`
+    context.defaultPolicy === 'allow' ? adviceIfOpen(namespace) : adviceIfClosed(namespace)
   const names = await policiesFor(context, namespace)
   if (names.length === 0) return [ofDefaultPolicy]
   const more = names.length > namesMax ? ` and ${names.length - namesMax} more` : ''

@@ -4,7 +4,6 @@ import { managementPolicyId } from '../../../src/access/built-in.ts'
 import { suggestPolicy } from '../../../src/access/suggest.ts'
 import { Usage } from '../../../src/access/usage.ts'
 import { silentLogger as log } from '../../../src/base/logger.ts'
-import { warningsHeader, warningsIn } from '../../../src/base/warnings-header.ts'
 import { RemoteCallers } from '../../../src/features/acl/tokens/remote-token-resolver.ts'
 import { UsageReporter } from '../../../src/features/acl/tokens/usage-reports.ts'
 import { authorizerIn, hasRightIn } from '../../../src/ports/access.ts'
@@ -74,18 +73,6 @@ test('an explanation names the block', async () => {
     Rule: expect.stringContaining('it cannot be read: namespace_prefix "p": key "b" has no policy'),
   })
   expect(await explained('prod', management)).toMatchObject({ Allow: true, Policy: 'global-management' })
-})
-
-test.for([
-  ['policy = "write" acl = "write" Key "a" { policy = "read" }', []],
-  ['kye "a" { policy = "read" }', ['namespace "dev": there are no rules called "kye", so they are ignored']],
-  ['key "a" { policy = "raed" }', [expect.stringMatching(/"raed".*this block denies everything/)]],
-] as const)('a block is saved with a warning for each mistake: %s', async ([rules, warnings]) => {
-  const { status, headers } = await aclWorld().ask('PUT /v1/acl/policy', {
-    Name: 'a',
-    Rules: `namespace "dev" { ${rules} }`,
-  })
-  expect([status, warningsIn(headers[warningsHeader])]).toEqual([200, warnings])
 })
 
 test('a client agent knows the built-in policy by its ID, not by its name or rules', async () => {
@@ -158,4 +145,10 @@ test('many uses are condensed within their namespace, and the namespaces are lim
     'namespace "dev" {\n  key_prefix "a/" {\n    policy = "read"\n  }\n}\n',
   )
   expect([usage.usesOf('busy').length, usage.usesOf('wide').length]).toEqual([100, 65])
+})
+
+test('trial mode does not record the summary that commands and pages read in the background', async () => {
+  const usage = new Usage(() => {})
+  const { json: summary } = await aclWorld({ usage }, usage).ask('GET /v1/internal/ui/namespaces', '', '')
+  expect([summary, usage.take()]).toMatchObject([[{ Name: 'default', OpenAlerts: 0 }], []])
 })

@@ -21,6 +21,9 @@ test.for([
   ['admin', 'deny', 'busy', ['i, j and 1 more.', 'DNS and alerts']],
   ['operator', 'deny', 'dev', [': their names need acl:read.', 'DNS and alerts']],
   ['admin', 'allow', 'prod', ['anybody can read and change "prod"']],
+  ['admin', 'allow', 'prod', ['operator = "read" outside the block']],
+  ['admin', 'deny', 'prod', ['people, metrics']],
+  ['admin', 'deny', 'prod', ['operator:write can delete']],
 ] as const)(
   '%s is warned with default policy %s about %s',
   async ([token, defaultPolicy, name, expected]) => {

@@ -12,6 +12,7 @@ interface Explanation {
   readonly Allow: boolean
   readonly Policy?: string
   readonly Rule?: string
+  readonly Displaced?: string
 }
 
 export const explain = recordCommand({
@@ -52,13 +53,14 @@ export const explain = recordCommand({
     const { body } = await api.send('POST', '/v1/internal/acl/explain', { body: JSON.stringify(accessQuery) })
     return { ...accessQuery, ...api.read<Explanation>(body) }
   },
-  text({ Resource, Segment, Access, Namespace, Allow, Policy, Rule }) {
+  text({ Resource, Segment, Access, Namespace, Allow, Policy, Rule, Displaced }) {
     const what = `${Resource}:${Access}${Segment === '' ? '' : ` on ${JSON.stringify(Segment)}`}`
     const where = Namespace === undefined ? '' : ` in namespace ${JSON.stringify(Namespace)}`
     const verdict = `${what}${where} is ${Allow ? 'allowed' : 'denied'}`
+    const note = Displaced && `\nNote: ${Displaced}`
     return Rule === undefined
-      ? `${verdict} by the default policy: the token has no rule for it`
-      : `${verdict} by this rule of the policy ${Policy}:\n  ${Rule}`
+      ? `${verdict} by the default policy${note ?? ': the token has no rule for it'}`
+      : `${verdict} by this rule of the policy ${Policy}:\n  ${Rule}${note ?? ''}`
   },
 })
 

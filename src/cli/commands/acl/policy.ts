@@ -1,7 +1,6 @@
 import type { FlagTable } from '../../../config/flags.ts'
 import { CliError } from '../../cli-error.ts'
-import type { Call } from '../../command.ts'
-import { printWarnings } from '../../warnings.ts'
+import { putAndWarn } from '../../warnings.ts'
 import { readText } from '../kv-put.ts'
 import { recordCommand } from './record-command.ts'
 import type { Policy } from './records.ts'
@@ -36,16 +35,6 @@ const content = {
   },
 } as const satisfies FlagTable
 
-async function save(
-  { api, cli }: Pick<Call<FlagTable>, 'api' | 'cli'>,
-  target: string,
-  body: object,
-): Promise<Policy> {
-  const response = await api.send('PUT', target, { body: JSON.stringify(body) })
-  printWarnings(cli, response)
-  return api.read<Policy>(response.body)
-}
-
 export const policyCreate = recordCommand({
   purpose: 'Creates a policy.',
   usage: '-name=NAME [flags]',
@@ -63,7 +52,7 @@ export const policyCreate = recordCommand({
       Datacenters: flags['valid-datacenter'],
       Rules: await readText(flags.rules, cli),
     }
-    return save({ api, cli }, path, body)
+    return putAndWarn<Policy>({ api, cli }, path, body)
   },
   text: policyText,
 })
@@ -92,7 +81,7 @@ export const policyUpdate = recordCommand({
       Datacenters: flags['valid-datacenter'] ?? Datacenters,
       Rules: flags.rules === undefined ? Rules : await readText(flags.rules, cli),
     }
-    return save({ api, cli }, `${path}/${before.ID}`, body)
+    return putAndWarn<Policy>({ api, cli }, `${path}/${before.ID}`, body)
   },
   text: policyText,
 })

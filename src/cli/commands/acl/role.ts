@@ -1,4 +1,5 @@
 import { CliError } from '../../cli-error.ts'
+import { putAndWarn } from '../../warnings.ts'
 import {
   changedTemplates,
   grantFlags,
@@ -41,7 +42,7 @@ export const roleCreate = recordCommand({
     ...templateFlags,
   },
   errorPrefix: 'Failed to create new role',
-  async find({ flags, api }) {
+  async find({ flags, api, cli }) {
     if (!flags.name) throw new CliError("Missing required '-name' flag")
     const templates = templatedPolicies({
       name: flags['templated-policy'],
@@ -56,7 +57,7 @@ export const roleCreate = recordCommand({
       )
     }
     const body = { Name: flags.name, Description: flags.description, ...grants, TemplatedPolicies: templates }
-    return api.put<Role>(path, body)
+    return putAndWarn<Role>({ api, cli }, path, body)
   },
   text: roleText,
 })
@@ -77,7 +78,7 @@ export const roleUpdate = recordCommand({
     'no-merge': { kind: 'boolean', help: 'Clear omitted fields' },
   },
   errorPrefix: 'Error updating role',
-  async find({ flags, api }) {
+  async find({ flags, api, cli }) {
     if (!flags.id) throw new CliError('Cannot update a role without specifying the -id parameter')
     const id = await wholeId(api, 'role', flags.id)
     const before = await api.get<Role>(`${path}/${id}`)
@@ -90,7 +91,7 @@ export const roleUpdate = recordCommand({
       ...joinedGrants(kept, grants),
       TemplatedPolicies: changedTemplates(kept.TemplatedPolicies, flags),
     }
-    return api.put<Role>(`${path}/${id}`, body)
+    return putAndWarn<Role>({ api, cli }, `${path}/${id}`, body)
   },
   text: roleText,
 })

@@ -3,6 +3,7 @@ import { formatDurationMs } from '../../../base/duration.ts'
 import { clusterFlags, type AgentApi } from '../../agent-api.ts'
 import { agentCommand } from '../../command.ts'
 import { CliError } from '../../cli-error.ts'
+import { putAndWarn } from '../../warnings.ts'
 import { expandedText, type ExpandedToken } from './expanded-text.ts'
 import {
   changedTemplates,
@@ -55,7 +56,7 @@ export const tokenCreate = recordCommand({
     secret: { kind: 'text', value: 'UUID', help: 'Secret ID (default: random)' },
   },
   errorPrefix: 'Failed to create new token',
-  async find({ flags, api }) {
+  async find({ flags, api, cli }) {
     const templates = templatedPolicies({
       name: flags['templated-policy'],
       file: flags['templated-policy-file'],
@@ -77,7 +78,7 @@ export const tokenCreate = recordCommand({
       ...grants,
       ...(ttlMs !== undefined && { ExpirationTTL: formatDurationMs(ttlMs) }),
     }
-    return api.put<Token>(path, body)
+    return putAndWarn<Token>({ api, cli }, path, body)
   },
   text: tokenText,
 })
@@ -125,7 +126,7 @@ export const tokenUpdate = recordCommand({
     ...mergeFlags,
   },
   errorPrefix: 'Failed to update token',
-  async find({ flags, api }) {
+  async find({ flags, api, cli }) {
     const id = await accessorId(api, flags)
     const before = await api.get<Token>(`${path}/${id}`)
     const body = {
@@ -134,7 +135,7 @@ export const tokenUpdate = recordCommand({
       ...(await changedGrants(api, before, flags)),
       TemplatedPolicies: changedTemplates(before.TemplatedPolicies, flags),
     }
-    return api.put<Token>(`${path}/${id}`, body)
+    return putAndWarn<Token>({ api, cli }, `${path}/${id}`, body)
   },
   text: tokenText,
 })
@@ -164,8 +165,10 @@ export const tokenClone = recordCommand({
   examples: [['For another host', '-accessor-id=4be56c77 -description="web on host 8"']],
   flags: { ...which, description },
   errorPrefix: 'Error cloning token',
-  find: async ({ flags, api }) =>
-    api.put<Token>(`${path}/${await accessorId(api, flags)}/clone`, { Description: flags.description }),
+  find: async ({ flags, api, cli }) =>
+    putAndWarn<Token>({ api, cli }, `${path}/${await accessorId(api, flags)}/clone`, {
+      Description: flags.description,
+    }),
   text: tokenText,
 })
 

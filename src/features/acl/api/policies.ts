@@ -1,6 +1,6 @@
 /** Endpoints for ACL policies, which are written in the primary datacenter. */
 import { builtInPolicies } from '../../../access/built-in.ts'
-import { labelText, type Block } from '../../../access/policy.ts'
+import { blockWarnings } from '../../../access/block-warnings.ts'
 import { readPolicy, type PolicySource } from '../../../access/read-policy.ts'
 import { readPolicyBody } from '../json/bodies.ts'
 import { policyJson, policyStubJson } from '../json/records.ts'
@@ -8,7 +8,6 @@ import { encodeJson, encodeRows } from '../../../consul-json/encode.ts'
 import type { ApiReply } from '../../../ports/request.ts'
 import { badRequest, failure } from '../../../base/failure.ts'
 import { jsonExcess } from '../../../base/syntax/json-limits.ts'
-import { warningsHeaders } from '../../../base/warnings-header.ts'
 import type { PolicyRecord } from '../../../state/access.ts'
 import type { Query } from '../../../state/reader.ts'
 import {
@@ -21,6 +20,8 @@ import {
   save,
   type AclContext,
 } from './context.ts'
+import { warningsForPolicy } from './displacement-warnings.ts'
+import { withWarnings } from '../../../api/replies.ts'
 import type { Call } from '../../../api/call.ts'
 import { read } from '../../../api/reading/registry-context.ts'
 import { visibleToAll } from '../../../api/reading/visibility.ts'
@@ -86,25 +87,17 @@ async function savePolicy(context: AclContext, request: Stamping, body: Body): P
   const hash = registry.hashOf(JSON.stringify([name, description, rules, datacenters]))
   const data = { id, name, description, rules, datacenters, hash }
   const reply = await save(context, request, { kind: 'policies', id, data, existing }, policyJson)
-  return { ...reply, headers: { ...reply.headers, ...warningsHeaders(warnings) } }
+  return withWarnings(reply, [...warnings, ...(await warningsForPolicy(context, data))])
 }
 
 /** Returns warnings for the mistakes in namespace blocks that cannot be refused. */
 function checkRules(rules: string, source: PolicySource): readonly string[] {
   try {
-    return readPolicy(rules, source).blocks.flatMap(warningsOf)
+    return readPolicy(rules, source).blocks.flatMap(blockWarnings)
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error
     throw refusal(`Failed to parse ACL rules: ${error.message}`)
   }
-}
-
-function warningsOf(block: Block): readonly string[] {
-  const { fault, unknown = [] } = block
-  if (fault) return [`${fault}. Until that is corrected, this block denies everything in its namespaces`]
-  return unknown.map(
-    (key) => `${labelText(block)}: there are no rules called ${JSON.stringify(key)}, so they are ignored`,
-  )
 }
 
 function checkName(name: string): void {

@@ -1,5 +1,6 @@
 /** Endpoints that report what a token may do, and which rule decides that. */
-import { explain, type NamedPolicy } from '../../../access/explain.ts'
+import { explain } from '../../../access/explain.ts'
+import type { NamedPolicy } from '../../../access/policy.ts'
 import { policiesOf, type GrantedPolicy } from '../../../access/token-policies.ts'
 import { readAuthorizations, readExplanationBody } from '../json/bodies.ts'
 import {
@@ -112,8 +113,12 @@ export async function explainAccess(context: AclContext, call: Call): Promise<Ap
   const unreadable = policies.find((policy) => 'fault' in policy)
   if (unreadable) return jsonReply({ Allow: false, Policy: unreadable.name, Rule: unreadable.fault })
   const { defaultPolicy } = context.acl
-  const { allowed, decidedBy } = explain(permission, policies as readonly NamedPolicy[], defaultPolicy)
-  return jsonReply({ Allow: allowed, Policy: decidedBy?.policy, Rule: decidedBy?.rule })
+  const { allowed, decidedBy, displaced } = explain(
+    permission,
+    policies as readonly NamedPolicy[],
+    defaultPolicy,
+  )
+  return jsonReply({ Allow: allowed, Policy: decidedBy?.policy, Rule: decidedBy?.rule, Displaced: displaced })
 }
 
 /** Policies from Consul may be unreadable. Their tokens have no permissions. */

@@ -9,6 +9,8 @@ import type { Query } from '../../../state/reader.ts'
 import { deletes, inPrimary, missing, orNotFound, refusal, save, type AclContext } from './context.ts'
 import { checkedGrants } from './grants.ts'
 import { nameOf, withNames } from './names.ts'
+import { warningsForRole } from './displacement-warnings.ts'
+import { withWarnings } from '../../../api/replies.ts'
 import type { Call } from '../../../api/call.ts'
 import { read } from '../../../api/reading/registry-context.ts'
 import { visibleToAll } from '../../../api/reading/visibility.ts'
@@ -52,7 +54,7 @@ async function readOne(
   return orNotFound(reply, 'role')
 }
 
-export const writeRole = inPrimary((context, { request, rest }) => {
+export const writeRole = inPrimary(async (context, { request, rest }) => {
   const { registry } = context
   const { access } = registry.state
   const body = readRoleBody(request.body)
@@ -71,9 +73,10 @@ export const writeRole = inPrimary((context, { request, rest }) => {
   const id = existing?.id ?? registry.newId()
   const hash = registry.hashOf(JSON.stringify([name, description, grants]))
   const data = { id, name, description, ...grants, hash }
-  return save(context, request, { kind: 'roles', id, data, existing }, (role) =>
+  const reply = await save(context, request, { kind: 'roles', id, data, existing }, (role) =>
     roleJson(role, nameOf(access)),
   )
+  return withWarnings(reply, await warningsForRole(context, data))
 })
 
 export const deleteRole = inPrimary(deletes('roles', { noun: 'role', id: 'role ID' }))

@@ -26,6 +26,8 @@ import {
 import { nameOf, withNames } from './names.ts'
 import { changedToken, isExpired, newToken } from './token-data.ts'
 import { expandedToken } from './token-expanded.ts'
+import { warningsForToken } from './displacement-warnings.ts'
+import { withWarnings } from '../../../api/replies.ts'
 import type { Call } from '../../../api/call.ts'
 import type { QueryString } from '../../../api/query-string.ts'
 import { read } from '../../../api/reading/registry-context.ts'
@@ -184,7 +186,7 @@ function copyOf({ registry }: AclContext, token: TokenRecord, description: strin
   return withHashes({ ...data, ...fresh }, registry)
 }
 
-function saveToken(
+async function saveToken(
   context: AclContext,
   request: Stamping,
   data: TokenData,
@@ -192,9 +194,13 @@ function saveToken(
 ): Promise<ApiReply> {
   const { access } = context.registry.state
   const method = access.one('authMethods', data.authMethod).run().value
-  return save(context, request, { kind: 'tokens', id: data.accessorId, data, existing, method }, (token) =>
-    tokenJson(token, nameOf(access)),
+  const reply = await save(
+    context,
+    request,
+    { kind: 'tokens', id: data.accessorId, data, existing, method },
+    (token) => tokenJson(token, nameOf(access)),
   )
+  return withWarnings(reply, await warningsForToken(context, data))
 }
 
 export async function deleteToken(context: AclContext, call: Call): Promise<ApiReply> {
