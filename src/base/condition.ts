@@ -15,4 +15,16 @@ export interface Condition<Code extends ConditionCode = ConditionCode> {
   readonly namespace?: string
   /** Only if the condition stands for the same one in several namespaces. */
   readonly namespaceCount?: number
+  /** Those of its namespaces that get an alert of their own. `default` and any others share the alert of the code. */
+  readonly parts?: readonly ConditionPart[]
+}
+
+/** A condition as one namespace has it. */
+export interface ConditionPart extends Pick<Condition, 'message' | 'affected' | 'affectedCount'> {
+  readonly namespace: string
+}
+
+/** A condition of a single namespace is its own only part. */
+export function partsOf({ parts, namespace, ...rest }: Condition): readonly ConditionPart[] {
+  return parts ?? (namespace === undefined ? [] : [{ ...rest, namespace }])
 }

@@ -111,4 +111,6 @@ export const gates = {
   namespaceVersionBytes: 9,
   /** A namespace can be marked as production, and then cannot be deleted. */
   productionMark: 9,
+  /** A condition has a row for each namespace, and a host's row records where it has instances. */
+  namespaceAlerts: 9,
 } as const

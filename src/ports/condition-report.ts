@@ -1,7 +1,8 @@
 /** What an agent reports to the leader about its conditions. Each report replaces the previous one. */
 import { conditionTable } from '../base/condition-table.ts'
-import type { Condition } from '../base/condition.ts'
+import { partsOf, type Condition, type ConditionPart } from '../base/condition.ts'
 import { failure } from '../base/failure.ts'
+import { defaultNamespace, namespaceFault, namespacesMax } from '../base/rules/namespace.ts'
 import { apiRequest, type ApiRequest } from './request.ts'
 import type { Reporter } from './conditions.ts'
 
@@ -15,23 +16,63 @@ export const reportEveryMs = 10_000
 
 const conditionsMax = 16
 const messageLengthMax = 512
+/** An alert shows no more. */
+const partLengthMax = 256
 const reporterLengthMax = 1_024
-/** JSON takes at most six bytes for a character. */
+/** JSON takes at most six bytes for a character. A leader of 0.9.0 refuses a larger report. */
 const bodyBytesMax = conditionsMax * (6 * messageLengthMax + 100)
 
 /** Leaves out codes of later releases, and keeps those that need action if there are too many. */
 function withinLimits(conditions: readonly Condition[]): Condition[] {
   const known = conditions.filter(({ code }) => Object.hasOwn(conditionTable, code))
   const rank = ({ code }: Condition): number => (conditionTable[code].severity === 'action' ? 0 : 1)
-  return [...new Map(known.map((each) => [each.code, each])).values()]
+  const kept = [...new Map(known.map((each) => [each.code, each])).values()]
     .toSorted((a, b) => rank(a) - rank(b))
     .slice(0, conditionsMax)
-    .map(({ code, message, affected, affectedCount = affected?.length ?? 0, namespaceCount = 1 }) => ({
-      code,
-      ...(Number.isSafeInteger(namespaceCount) && namespaceCount > 1 && { namespaceCount }),
-      ...(Number.isSafeInteger(affectedCount) && affectedCount > 0 && { affectedCount }),
-      message: message.length > messageLengthMax ? `${message.slice(0, messageLengthMax - 1)}…` : message,
-    }))
+  // All rows get their room first, so that the parts of one code cannot push out another code.
+  let freeBytes = bodyBytesMax - bytesOf(kept.map((each) => ({ ...rowOf(each), parts: [] })))
+  return kept.map((condition) => {
+    const parts = validParts(condition).filter((part) => (freeBytes -= bytesOf(part) + 1) >= 0)
+    return { ...rowOf(condition), ...(parts.length > 0 && { parts }) }
+  })
+}
+
+const bytesOf = (json: object): number => Buffer.byteLength(JSON.stringify(json))
+
+function rowOf(condition: Condition): Condition {
+  const { code, namespaceCount = 1 } = condition
+  return {
+    code,
+    ...(Number.isSafeInteger(namespaceCount) && namespaceCount > 1 && { namespaceCount }),
+    ...detailsOf(condition, messageLengthMax),
+  }
+}
+
+/** A part that this release cannot read, such as a new kind, is left to the alert of its row. */
+function validParts(condition: Condition): readonly ConditionPart[] {
+  const given: unknown = partsOf(condition)
+  const parts = Array.isArray(given) ? given.filter(isPart) : []
+  return [...new Map(parts.map((part) => [part.namespace, part])).values()]
+    .slice(0, namespacesMax)
+    .map((part) => ({ namespace: part.namespace, ...detailsOf(part, partLengthMax) }))
+}
+
+const isPart = (part: Partial<ConditionPart> | null): part is ConditionPart =>
+  typeof part?.message === 'string' &&
+  typeof part.namespace === 'string' &&
+  part.namespace !== defaultNamespace &&
+  namespaceFault(part.namespace) === undefined
+
+type Details = Omit<ConditionPart, 'namespace'>
+
+function detailsOf(
+  { message, affected, affectedCount = affected?.length ?? 0 }: Details,
+  lengthMax: number,
+): Details {
+  return {
+    ...(Number.isSafeInteger(affectedCount) && affectedCount > 0 && { affectedCount }),
+    message: message.length > lengthMax ? `${message.slice(0, lengthMax - 1)}…` : message,
+  }
 }
 
 export function reportRequest({ id, node }: Reporter, conditions: readonly Condition[]): ApiRequest {

@@ -1,5 +1,7 @@
 import { expect, test } from 'vitest'
+import { ConditionReporter } from '../../src/agent/telemetry/condition-reporter.ts'
 import { Conditions } from '../../src/agent/telemetry/conditions.ts'
+import { emptyReply } from '../../src/api/replies.ts'
 import { silentLogger } from '../../src/base/logger.ts'
 import { silentMetrics } from '../../src/base/metrics.ts'
 import { decodeReport, reportRequest } from '../../src/ports/condition-report.ts'
@@ -18,6 +20,40 @@ test('a condition in two namespaces is logged for each, and reported once with b
       code: 'namespace-full',
       namespaceCount: 2,
       message: 'in the namespaces dev, prod; for example, dev is full',
+      parts: ['dev', 'prod'].map((namespace) => ({ namespace, message: `${namespace} is full` })),
     },
   ])
+})
+
+test('each namespace has a grace period of its own', async () => {
+  const clock = new ManualClock()
+  let reported: readonly string[] = []
+  const reporter = new ConditionReporter({
+    self: { id: '', node: 'n1' },
+    clock,
+    async ask({ body }) {
+      reported = decodeReport(body).flatMap(({ parts = [] }) => parts.map(({ namespace }) => namespace))
+      return emptyReply
+    },
+  })
+  const after = async (seconds: number, ...names: string[]): Promise<readonly string[]> => {
+    for (let passed = 0; passed < seconds; passed += 2) {
+      reporter.update(names.map((namespace) => ({ code: 'namespace-full', message: '', namespace })))
+      await new Promise(setImmediate)
+      clock.advance(2_000)
+    }
+    return reported
+  }
+  expect(await after(40, 'dev')).toEqual(['dev'])
+  expect(await after(20, 'dev', 'prod')).toEqual(['dev'])
+  expect(await after(20, 'dev', 'prod')).toEqual(['dev', 'prod'])
+})
+
+test.for([
+  { parts: 7 },
+  { parts: [null, { namespace: 'dev' }, { peer: 'east', message: '' }] },
+  { parts: ['default', 'Not a name'].map((namespace) => ({ namespace, message: '' })) },
+])('a row with unreadable parts is kept without them: %j', (fields) => {
+  const row = { code: 'namespace-full', message: 'full' }
+  expect(decodeReport(Buffer.from(JSON.stringify([{ ...row, ...fields }])))).toEqual([row])
 })

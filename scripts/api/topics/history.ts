@@ -1,7 +1,7 @@
 import { trafficChange as trafficRecord } from '../../../src/features/history/traffic/record.ts'
 import { silence as silenceRecord } from '../../../src/features/notifications/silences/table.ts'
 import { returned } from '../from-record.ts'
-import { done, filter, operation, type Topic } from '../operation.ts'
+import { done, filter, operation, warnings, type Topic } from '../operation.ts'
 import {
   about,
   choice,
@@ -230,6 +230,7 @@ export const history: Topic = {
         TTL: duration('How long it lasts, up to `720h`.'),
       }),
       returns: done,
+      headers: warnings,
       examples: [{ body: { Service: 'shop', Reason: 'migration', TTL: '2h' } }],
     }),
     operation('listSilences', 'GET /v1/health/silences', 'List silences', {

@@ -5,7 +5,7 @@ import type { Logger } from '../../base/logger.ts'
 import type { Metrics } from '../../base/metrics.ts'
 import type { Stop } from '../../base/stop.ts'
 import type { ConditionSink, ConditionSource } from '../../ports/conditions.ts'
-import { mergeNamespaces } from './merge-conditions.ts'
+import { conditionKey, mergeNamespaces } from './merge-conditions.ts'
 
 interface Tools {
   readonly clock: Clock
@@ -27,7 +27,7 @@ export class Conditions implements ConditionSink {
     return () => void (this.#sources = this.#sources.filter((other) => other !== source))
   }
 
-  /** Calls `run` with all conditions after each poll, until the returned function is called. */
+  /** Calls `run` with the unmerged conditions after each poll, until the returned function is called. */
   onPoll(run: (current: readonly Condition[]) => void): Stop {
     this.#onPoll = run
     return () => void (this.#onPoll = () => {})
@@ -45,8 +45,9 @@ export class Conditions implements ConditionSink {
     const poll = (): void => {
       cancel = clock.after(pollMs, poll)
       const polled = this.#sources.map(({ read, logsItself }) => ({ found: read(), logsItself }))
-      const current = mergeNamespaces(polled.flatMap(({ found }) => found))
-      for (const { code } of current) metrics.meter('agent.condition_seconds', { code }).add(pollMs / 1_000)
+      const current = polled.flatMap(({ found }) => found)
+      for (const { code } of mergeNamespaces(current))
+        metrics.meter('agent.condition_seconds', { code }).add(pollMs / 1_000)
       logChanges(polled.flatMap(({ found, logsItself }) => (logsItself ? [] : found)))
       this.#onPoll(current)
     }
@@ -59,16 +60,15 @@ export class Conditions implements ConditionSink {
 function changeLogger(clock: Clock, log: Logger): (found: readonly Condition[]) => void {
   const loggedAtMs = new Map<string, number>()
   const announced = new Map<string, Condition>()
-  const keyOf = ({ code, namespace = '' }: Condition): string => `${code} ${namespace}`
   return (found) => {
     for (const [key, atMs] of loggedAtMs) if (clock.nowMs() >= atMs + repeatMs) loggedAtMs.delete(key)
     for (const condition of found) {
-      if (loggedAtMs.has(keyOf(condition))) continue
-      loggedAtMs.set(keyOf(condition), clock.nowMs())
-      announced.set(keyOf(condition), condition)
+      if (loggedAtMs.has(conditionKey(condition))) continue
+      loggedAtMs.set(conditionKey(condition), clock.nowMs())
+      announced.set(conditionKey(condition), condition)
       log.warn(condition.message, { condition: condition.code })
     }
-    const current = new Set(found.map(keyOf))
+    const current = new Set(found.map(conditionKey))
     for (const [key, { code, namespace }] of announced) {
       if (current.has(key)) continue
       announced.delete(key)

@@ -4,6 +4,7 @@ import { columns } from '../columns.ts'
 import { agentCommand } from '../command.ts'
 import { CliError } from '../cli-error.ts'
 import { inNamespace, warnOfPartialNode } from '../namespaces.ts'
+import { putAndWarn } from '../warnings.ts'
 
 const path = '/v1/health/silence'
 
@@ -36,7 +37,7 @@ export const notificationsSilence = agentCommand({
       return cli.print(api.read<boolean>(body) ? 'Removed\n' : 'There was no such silence\n')
     }
     if (!ttl || !reason) throw new CliError('A silence needs -ttl and -reason')
-    await api.put(path, { Service: service, Node: node, Reason: reason, TTL: ttl })
+    await putAndWarn({ api, cli }, path, { Service: service, Node: node, Reason: reason, TTL: ttl })
     cli.print(`Silenced ${service ? `service ${service}` : `node ${node}`}${inNamespace(api)} for ${ttl}\n`)
     if (node) warnOfPartialNode(api, cli)
   },

@@ -1,4 +1,5 @@
-/** The rows for the conditions that agents report to the leader: one for each code, however many nodes have it. */
+/** The rows for the conditions that agents report to the leader: one for each code and namespace, however many nodes have it. */
+import { gates } from '../../base/format-level.ts'
 import type { Authorizer } from '../../ports/access.ts'
 import type { ConditionGroup } from '../../ports/conditions.ts'
 import { healthOfNode, isCritical, noCheck, noLabels, recordOf } from './evidence.ts'
@@ -20,11 +21,37 @@ export interface ConditionRow {
   readonly group: ConditionGroup
 }
 
+interface PlacedGroup extends ConditionGroup {
+  readonly namespace?: string | undefined
+}
+
+/**
+ * PagerDuty pages nobody for an alert that is open, so with one for each code, a full dev would mute a full prod.
+ * What the parts of a report do not cover stays without a namespace: `default`, all of an agent of 0.9.0, and
+ * whatever did not fit.
+ */
+function byNamespace(group: ConditionGroup): readonly PlacedGroup[] {
+  const reports = group.nodes.flatMap((report): ConditionGroup['nodes'] => {
+    const { node, isServer, parts = [], namespaceCount = 1 } = report
+    const restCount = namespaceCount - parts.length
+    const rest = restCount > 0 ? [{ ...report, namespaceCount: restCount }] : []
+    return [...rest, ...parts.map((part) => ({ ...part, node, isServer }))]
+  })
+  return Array.from(
+    Map.groupBy(reports, (each) => each.namespace),
+    ([namespace, nodes]) => ({ ...group, namespace, nodes }),
+  )
+}
+
 export function conditionRows(
   groups: readonly ConditionGroup[],
   viewer: Authorizer | undefined,
+  formatLevel: number,
 ): readonly ConditionRow[] {
-  return groups.flatMap(({ code, severity, nodes: all }) => {
+  // A leader of 0.9.0 would close the rows of namespaces, so each election during an upgrade would page again.
+  const placed: readonly PlacedGroup[] =
+    formatLevel >= gates.namespaceAlerts ? groups.flatMap(byNamespace) : groups
+  return placed.flatMap(({ code, severity, namespace, nodes: all }) => {
     const visible = all.filter(
       ({ node, isServer }) => isServer || !viewer || viewer.allows('node', 'read', node),
     )
@@ -45,7 +72,13 @@ export function conditionRows(
     return [
       {
         group: { code, severity, nodes: visible },
-        row: recordOf({ ...nowhere, ...noLabels, ...healthOfNode, ...check }),
+        row: recordOf({
+          ...nowhere,
+          ...noLabels,
+          ...healthOfNode,
+          ...check,
+          ...(namespace && { namespace }),
+        }),
       },
     ]
   })

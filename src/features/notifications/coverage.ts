@@ -9,7 +9,8 @@ import type { StateReader } from '../../state/index.ts'
 import { foldCase } from '../../state/topics.ts'
 import { healthOfNode } from './evidence.ts'
 import type { UnhealthyTimelines } from './failures.ts'
-import type { WatchFilter } from './filter.ts'
+import type { FilterRow, WatchFilter } from './filter.ts'
+import { HostNamespaces } from './host-namespaces.ts'
 import { isOfHost, oncePerHost } from './hosts.ts'
 import type { Ending, PlanInput } from './planner.ts'
 import {
@@ -39,8 +40,11 @@ export type Unhealthy = ReadonlyMap<string, UnhealthyTimelines>
 export const viewerIn = (viewer: Authorizer | undefined, namespace: string): Authorizer | undefined =>
   viewer && authorizerIn(viewer, namespace)
 
+/** Reports reach the leader for all namespaces together, so the selection of `default` has all conditions. */
+const selectedIn = (row: Failure): string => (isCondition(row) ? defaultNamespace : namespaceOf(row))
+
 export function refreshedIn({ states, viewer }: Sight, row: Failure): Failure {
-  const state = states.get(namespaceOf(row))
+  const state = states.get(selectedIn(row))
   if (state) return refreshed({ state, viewer: viewerIn(viewer, namespaceOf(row)) }, row)
   return row.facts ? { ...row, facts: { ...row.facts, ...healthOfNode } } : row
 }
@@ -67,10 +71,11 @@ export class Coverage {
 
   *situation(context: Context, unhealthy: Unhealthy): Steps<PlanInput> {
     const { root, states, nowMs, announced } = context
-    const parts = yield* this.#select(context, unhealthy)
+    const hosts = new HostNamespaces(context)
+    const parts = yield* this.#select(context, unhealthy, hosts)
     const placed = (namespace: string, row: Failure): Failure =>
       namespace === defaultNamespace
-        ? row
+        ? hosts.labelled(row)
         : {
             ...row,
             namespace,
@@ -83,7 +88,7 @@ export class Coverage {
         { root, announced, isSilenced },
       )
     const endingOf = (row: Failure): Ending | undefined => {
-      const name = namespaceOf(row)
+      const name = selectedIn(row)
       if (!states.has(name)) return { reason: 'deregistered', since: 0 }
       if (!this.covers(name) && !isCondition(row)) return { reason: 'excluded', since: 0 }
       return parts.get(name)?.endingOf(row)
@@ -104,8 +109,12 @@ export class Coverage {
     }
   }
 
-  *#select(context: Context, unhealthy: Unhealthy): Steps<ReadonlyMap<string, Selected>> {
-    const rows = Map.groupBy(context.announced, namespaceOf)
+  *#select(
+    context: Context,
+    unhealthy: Unhealthy,
+    hosts: HostNamespaces,
+  ): Steps<ReadonlyMap<string, Selected>> {
+    const rows = Map.groupBy(context.announced, selectedIn)
     const outages = Map.groupBy(context.outages ?? [], namespaceOf)
     const parts = new Map<string, Selected>()
     for (const [name, state] of context.states) {
@@ -114,7 +123,7 @@ export class Coverage {
       if (!timelines || !(isCovered || name === defaultNamespace)) continue
       const announced = (rows.get(name) ?? [])
         .filter((row) => isCovered || isCondition(row))
-        .map(withoutNamespace)
+        .map((row) => (isCondition(row) ? row : withoutNamespace(row)))
       const selection = new Selection({
         ...context,
         state,
@@ -124,13 +133,19 @@ export class Coverage {
         conditions: name === defaultNamespace ? context.conditions : undefined,
         filter: {
           ...this.#filter,
-          matches: (row) => isCovered && this.#filter.matches({ ...row, Namespace: name }),
+          matches: (row) => isCovered && this.#matches(row, name, hosts),
           services: this.#expectedIn(name, state, announced),
         },
       })
       parts.set(name, yield* selection.situation(timelines))
     }
     return parts
+  }
+
+  #matches(row: FilterRow, namespace: string, hosts: HostNamespaces): boolean {
+    const subject = { node: row.Node, serviceId: row.ServiceID, checkId: row.CheckID }
+    const values = namespace === defaultNamespace ? hosts.forFilter(subject) : [[namespace]]
+    return values.some((Namespaces) => this.#filter.matches({ ...row, Namespace: namespace, Namespaces }))
   }
 
   /** A filter such as `ServiceName == web and Healthy < 2` must not page for each namespace that never had `web`. */

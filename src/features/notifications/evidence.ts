@@ -12,6 +12,7 @@ import {
   outageOf,
 } from '../history/states.ts'
 import { historyTimelines } from '../history/tables.ts'
+import type { FilterRow } from './filter.ts'
 import type { Facts, Failure } from './records.ts'
 
 export type Evidence = Omit<Failure, 'facts'> & Facts
@@ -170,7 +171,7 @@ export function serviceEvidence(
   return { lost, outage: () => asOutage(failed()), flapping }
 }
 
-export function filterRow(evidence: Evidence): object {
+export function filterRow(evidence: Evidence): FilterRow {
   return {
     Node: evidence.node,
     NodeMeta: evidence.nodeMeta,

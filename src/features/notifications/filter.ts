@@ -5,8 +5,11 @@ import type { Field, Fields } from '../../api/filter/fields.ts'
 import { parse } from '../../api/filter/parse.ts'
 import { unlimited } from '../../base/budget.ts'
 
+/** By selector. */
+export type FilterRow = Readonly<Record<'Node' | 'ServiceID' | 'CheckID', string> & Record<string, unknown>>
+
 export interface WatchFilter {
-  matches(row: object): boolean
+  matches(row: FilterRow): boolean
   /** Comparisons with a value that never occurs. Earlier releases accepted them, so they are not errors. */
   readonly mistakes: readonly string[]
   /** The filter depends on other instances, so a check can start to match long after it failed. */
@@ -15,7 +18,7 @@ export interface WatchFilter {
   readonly countsHealthy: boolean
   /** The values that the filter compares `ServiceName` with. */
   readonly services: readonly string[]
-  /** The same for `Namespace`. */
+  /** The same for `Namespace` and `Namespaces`. */
   readonly namespaces: readonly string[]
 }
 
@@ -37,6 +40,7 @@ const filterFields: Fields = {
   Status: word,
   Output: word,
   Namespace: word,
+  Namespaces: { kind: 'texts' },
 }
 
 const possibleValues: Readonly<Record<string, readonly string[]>> = {
@@ -50,9 +54,9 @@ export function compileFilter(text: string | undefined): WatchFilter {
   const test = expression && testOf(expression)
   const comparisons = expression ? comparisonsIn(expression) : []
   const reads = (name: string): boolean => comparisons.some(({ selector }) => selector[0] === name)
-  const valuesOf = (name: string): readonly string[] =>
+  const valuesOf = (name: string, wanted: Comparison['operator'] = 'Equal'): readonly string[] =>
     comparisons.flatMap(({ selector, operator, value = '' }) =>
-      selector[0] === name && operator === 'Equal' && value !== '' ? [value] : [],
+      selector[0] === name && operator === wanted && value !== '' ? [value] : [],
     )
   return {
     matches: (row) => test?.(row, unlimited) ?? true,
@@ -60,7 +64,7 @@ export function compileFilter(text: string | undefined): WatchFilter {
     readsHealth: ['ServiceState', 'Healthy', 'Instances'].some(reads),
     countsHealthy: reads('Healthy'),
     services: valuesOf('ServiceName'),
-    namespaces: valuesOf('Namespace'),
+    namespaces: [...valuesOf('Namespace'), ...valuesOf('Namespaces', 'In')],
   }
 }
 

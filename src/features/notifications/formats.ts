@@ -67,6 +67,7 @@ const alertLabels = (
   severity: string,
   outage = 'Outage',
 ): string => `"labels": { {{#${outage}}}"outage": "{{${outage}}}",{{/${outage}}}{{#Namespace}}"namespace": "{{Namespace}}",{{/Namespace}}
+    {{#HostNamespaces}}"host_namespaces": "{{HostNamespaces}}",{{/HostNamespaces}}
     "alertname": "HealthCheckFailing", "severity": "{{${severity}}}", "datacenter": "{{Datacenter}}", "watch": "{{Watch}}",
     "node": "{{Node}}", "service": "{{ServiceName}}", "service_id": "{{ServiceID}}", "check": "{{CheckID}}",
     "team": "{{ServiceMeta.team}}{{^ServiceMeta.team}}{{NodeMeta.team}}{{/ServiceMeta.team}}" }`
@@ -95,7 +96,7 @@ const pagerEvent = `{ "dedup_key": "{{DedupKey}}",
   "event_action": "{{#IsRecovery}}resolve{{/IsRecovery}}{{^IsRecovery}}trigger{{/IsRecovery}}",
   "client": "Proconsul", {{#Link}}"client_url": "{{Link}}",{{/Link}}
   "payload": { "summary": "{{Title}}", "source": "{{Datacenter}}", "severity": "{{Status}}", "timestamp": "{{Time}}",
-    "class": "{{Event}}", {{#Namespace}}"group": "{{Namespace}}", {{/Namespace}}"custom_details": { "text": "{{Text}}", "watch": "{{Watch}}" } } }`
+    "class": "{{Event}}", {{#Namespaces}}"group": "{{Namespaces}}", {{/Namespaces}}"custom_details": { "text": "{{Text}}", "watch": "{{Watch}}" } } }`
 
 const chatText = '{ "msgtype": "text", "text": { "content": "{{Title}}\\n{{Text}}" } }'
 

@@ -69,6 +69,8 @@ const failureFields = {
   namespace: optional(field('Namespace', text)),
   /** Only outside `default`: the check is that of an agent's host, and so fails in all of its namespaces. */
   isOfHost: optional(field('OfHost', flag)),
+  /** From `gates.namespaceAlerts`, in the row of a host itself: where it had instances, unless that is only `default`. */
+  hostNamespaces: optional(field('HostNamespaces', texts)),
 }
 const failure = record(failureFields)
 /** One failing check, as it affects one instance or node. */
@@ -194,7 +196,7 @@ export const ownerKey = ({
 /** The node or service that someone has to look at. */
 export function subjectKey(each: Failure): string {
   if (isOfNode(each)) return qualified(originOf(each), `node ${each.node}`)
-  return each.serviceName === '' ? each.checkId : serviceKey(each)
+  return each.serviceName === '' ? qualified(each.namespace, each.checkId) : serviceKey(each)
 }
 
 /** Drops all further fields. */
@@ -214,6 +216,7 @@ export function failureOf(source: Failure): Failure {
     outage,
     namespace,
     isOfHost,
+    hostNamespaces,
   } = source
   const failure = { node, serviceId, serviceName, checkId, checkName, isInherited, status, since, output }
   return {
@@ -223,6 +226,7 @@ export function failureOf(source: Failure): Failure {
     ...(outage && { outage }),
     ...(namespace && { namespace }),
     ...(isOfHost && { isOfHost }),
+    ...(hostNamespaces && { hostNamespaces }),
   }
 }
 

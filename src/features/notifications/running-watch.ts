@@ -190,7 +190,7 @@ export class RunningWatch {
     const sight = this.#sight
     const forgets = formats[this.watch.format].repeatMs > 0
     // A condition's row stays open while the condition moves or spreads to other nodes.
-    const conditions = conditionRows(this.#conditions?.groups() ?? [], this.#viewer)
+    const conditions = conditionRows(this.#conditions?.groups() ?? [], this.#viewer, sight.root.formatLevel)
     const current = new Map(conditions.map(({ row }) => [failureKey(row), row]))
     return ledger.announced
       .where('watch', this.watch.name)

@@ -104,6 +104,8 @@ export class Selection {
   readonly #returns: Return[] = []
   /** The `ownerKey` of each service for which this pass has offered a whole row. */
   readonly #offered = new Set<string>()
+  /** The rows of conditions that wait for their first message. */
+  readonly #newConditions: Failure[] = []
 
   constructor(context: SelectionContext) {
     this.#at = context
@@ -136,7 +138,9 @@ export class Selection {
     const excluded = { reason: 'excluded', since: 0 } as const
     if (isCondition(failure)) {
       if (!conditions) return excluded
-      return this.#knowsAllAbout(failure) ? { reason: 'passing', since: 0 } : undefined
+      return this.#knowsAllAbout(failure) && !this.#awaitsSuccessor(failure)
+        ? { reason: 'passing', since: 0 }
+        : undefined
     }
     const ending = endingOf(state, failure)
     if (ending && !isVisible(viewer, failure)) return excluded
@@ -298,13 +302,24 @@ export class Selection {
     return !isNewLeader && conditions?.isComplete(checkId.slice(conditionPrefix.length)) === true
   }
 
+  /**
+   * An upgrade moves a condition from the row of its code to that of its namespace, and an overflowing report
+   * moves it back. If the old alert closed before the new one opened, the problem would look solved.
+   */
+  #awaitsSuccessor({ checkId, namespace }: Failure): boolean {
+    return this.#newConditions.some(
+      (row) => row.checkId === checkId && (namespace === undefined || row.namespace === undefined),
+    )
+  }
+
   #selectConditions(): void {
     const { state, conditions, viewer, nowMs, hasFailedLately } = this.#at
-    for (const { row, group } of conditionRows(conditions?.groups() ?? [], viewer)) {
+    for (const { row, group } of conditionRows(conditions?.groups() ?? [], viewer, state.formatLevel)) {
       const known = this.#announced.get(failureKey(row))
       if (!known && hasFailedLately && row.checkId === `${conditionPrefix}notifications-failing`) continue
       const isAudible = !isPlanned(state, group, nowMs)
       const isNews = !known || hasSpread(known, row) || (hasReceded(known, row) && this.#knowsAllAbout(row))
+      if (isAudible && !known) this.#newConditions.push(row)
       if (isAudible && isNews) this.#failing.push(row)
       else if (known) this.#failing.push(known)
     }

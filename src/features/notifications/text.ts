@@ -1,8 +1,9 @@
 /** The title and the text of a message, as users read them. Pure. */
 import { counted } from '../../base/counted.ts'
+import { defaultNamespace } from '../../base/rules/namespace.ts'
 import { printable } from '../../base/syntax/printable.ts'
 import { causeOf, isCondition, isOfNode, isReturn, isWhole, serviceOf, wholeChecks } from './records.ts'
-import { originOf, qualified, serviceKey, withoutNamespace } from './records.ts'
+import { namespaceOf, originOf, qualified, serviceKey, withoutNamespace } from './records.ts'
 import type { Change, Facts, Outgoing } from './records.ts'
 
 /** How much room a text has. */
@@ -121,10 +122,13 @@ function servicesIn(services: readonly ServiceChanges[]): string {
     : `${labelOf(only)} is ${healthOf(facts)}`
 }
 
+const conditionName = ({ namespace, checkName }: Change): string => qualified(namespace, checkName)
+
 function subjectOf(all: readonly Change[]): string {
   const { true: conditions = [], false: changes = [] } = Object.groupBy(all, (each) => `${isCondition(each)}`)
   if (conditions.length === 0) return failuresIn(changes)
-  const about = conditions.length === 1 ? (conditions[0]?.checkName ?? '') : `${conditions.length} conditions`
+  const about =
+    conditions.length === 1 ? conditions.map(conditionName).join() : `${conditions.length} conditions`
   return changes.length === 0 ? about : `${failuresIn(changes)}, and ${about}`
 }
 
@@ -134,13 +138,22 @@ function failuresIn(changes: readonly Change[]): string {
   const [only] = services
   if (only && !changes.some(isOfNode)) return servicesIn(services)
   const nodes = distinct(changes.map(nodeOf))
-  const where = nodes.length === 1 ? `node ${nodes[0]}` : `${nodes.length} nodes`
+  const where = (nodes.length === 1 ? `node ${nodes[0]}` : `${nodes.length} nodes`) + placeOfHosts(changes)
   const affected = only ? `, with ${counted(services.length, 'service')}${downAmong(services)}` : ''
   if (!first || new Set(changes.map(causeOf)).size > 1) return `several checks on ${where}${affected}`
   return first.checkId === 'serfHealth' || first.checkId === wholeChecks.flapping.id
     ? where + affected
     : `check "${first.checkName}" on ${where}${affected}`
 }
+
+/** The namespaces that the rows concern, where a host stands for those of its instances. Empty if that is only `default`. */
+export function namespacesIn(changes: readonly Change[]): readonly string[] {
+  const names = distinct(changes.flatMap((each) => each.hostNamespaces ?? namespaceOf(each))).sort()
+  return names.some((name) => name !== defaultNamespace) ? names : []
+}
+
+const placeOfHosts = (changes: readonly Change[]): string =>
+  changes.some((each) => each.hostNamespaces) ? ` (${listed(namespacesIn(changes))})` : ''
 
 const nodeOf = (change: Change): string => change.node && qualified(originOf(change), change.node)
 
@@ -172,7 +185,7 @@ const wholeByCheck = new Map<string, (typeof wholeChecks)[keyof typeof wholeChec
 function predicateOf(change: Change): string {
   const { serviceId, checkId, checkName, status, reason } = change
   if (isCondition(change))
-    return `${checkName} ${reason === '' ? 'needs action' : reason === 'passing' ? 'has ended' : endings[reason]}`
+    return `${conditionName(change)} ${reason === '' ? 'needs action' : reason === 'passing' ? 'has ended' : endings[reason]}`
   const whole = serviceId === '' ? wholeByCheck.get(checkId) : undefined
   if (!whole) return `check "${checkName}" ${reason === '' ? `is ${status}` : endings[reason]}`
   return reason === '' ? whole.begins : reason === 'passing' ? whole.ends : endings[reason]
@@ -184,7 +197,9 @@ export function summaryOf(change: Change): string {
   const subject = serviceId === '' ? node || serviceName : `${serviceId} on ${node}`
   if (isCondition(change)) return oneLine(predicateOf(change))
   return oneLine(
-    subject === '' ? change.checkName : `${qualified(change.namespace, subject)}: ${predicateOf(change)}`,
+    subject === ''
+      ? change.checkName
+      : `${qualified(change.namespace, subject)}${placeOfHosts([change])}: ${predicateOf(change)}`,
   )
 }
 
@@ -206,13 +221,13 @@ function nodeLines(changes: readonly Change[]): Line[] {
   return [...groups.values()].map((group) => {
     const first = group[0] as Change
     const name = listed(distinct(group.map(nodeOf)))
-    const head = `${name}: ${predicateOf({ ...first, serviceId: '' })}`
+    const head = `${name}${placeOfHosts(group)}: ${predicateOf({ ...first, serviceId: '' })}`
     return { name, head, output: first.reason === '' ? first.output : '', notes: first.facts?.notes ?? '' }
   })
 }
 
 const conditionLine = (change: Change): Line => ({
-  name: change.checkName,
+  name: conditionName(change),
   head: predicateOf(change),
   output: change.output,
   notes: '',

@@ -17,6 +17,7 @@ import {
   byService,
   commonNamespace,
   fitted,
+  namespacesIn,
   summaryOf,
   textOf,
   titleOf,
@@ -47,6 +48,8 @@ export function viewOf(whole: Outgoing, delivery: Delivery): View {
   const namespace = commonNamespace(message)
   const named = (name: string | undefined): View =>
     name !== undefined || delivery.isForTemplate ? { Namespace: name ?? '' } : {}
+  const joined = (variable: string, names: readonly string[] = []): View =>
+    names.length > 0 || delivery.isForTemplate ? { [variable]: names.join(',') } : {}
   // A message about a host in several namespaces leads to its page in `default`.
   const causes = changes.map((change) =>
     namespace || isReturn(message) || originOf(change) ? change : withoutNamespace(change),
@@ -60,6 +63,7 @@ export function viewOf(whole: Outgoing, delivery: Delivery): View {
     Watch: watch,
     Datacenter: datacenter,
     ...named(namespace),
+    ...joined('Namespaces', namespacesIn(changes)),
     Event: event,
     IsRecovery: event === 'recovery',
     Time: timeOfSeconds(time),
@@ -80,6 +84,7 @@ export function viewOf(whole: Outgoing, delivery: Delivery): View {
     })),
     Checks: changes.map((change, at) => ({
       ...named(change.namespace),
+      ...joined('HostNamespaces', change.hostNamespaces),
       ...rowOf(change),
       Link: linkOf(change, isReturn(message), delivery),
       // The clock of an earlier leader may have been ahead.
@@ -186,6 +191,7 @@ export function exampleViews(): readonly [View, ...View[]] {
       view('failure', [{ ...changeOf(failure), outage: 2, previousOutage }, ...several]),
     ),
     view('failure', [changeOf({ ...failure, namespace: 'dev' })], 'http://localhost/ui/'),
+    view('failure', several.with(0, changeOf({ ...ofNode, hostNamespaces: ['dev'] }))),
     view('recovery', [changeOf(failure, { reason: 'passing' })]),
     view(
       'recovery',

@@ -49,7 +49,11 @@ test('a dead host pages once, and its slow return to one namespace does not page
   everywhere(world, node('critical'))
   const opened = await pages(world)
   expect(opened).toMatchObject([
-    { Title: '[CRITICAL] dc1: node n1, with 3 services (3 down)', Count: 4, Link: '/ui/nodes/n1?dc=dc1' },
+    {
+      Title: '[CRITICAL] dc1: node n1 (default, dev, prod), with 3 services (3 down)',
+      Count: 4,
+      Link: '/ui/nodes/n1?dc=dc1',
+    },
   ])
   expect(opened[0]?.['Text']).toContain('prod/web: down, 0 of 1 healthy')
   world.write(node('passing'))
@@ -134,6 +138,7 @@ test('a watch for a missing namespace raises a condition', async () => {
 test.each([
   ['Namespace == prd', ['notifications-limited']],
   ['Namespace == prod or Namespace == default', []],
+  ['prd in Namespaces', ['notifications-limited']],
   ['Namespace != preview', []],
 ])('the filter %s raises %j', async (filter, codes) => {
   const world = await healthy({ filter })
@@ -158,7 +163,7 @@ test('a minimum of instances applies only where the service has been', async () 
   expect(await titles(world)).toEqual(['[CRITICAL] dc1/prod: web has no instance'])
 })
 
-test('a condition is reported once, and again when it reaches another namespace', async () => {
+test('a condition from an agent of 0.9.0 is reported once, and again when it reaches another namespace', async () => {
   const world = await healthy({ conditions: true })
   for (const namespaceCount of [1, 2]) {
     const nodes = [{ node: 's1', isServer: true, message: 'full', namespaceCount }]

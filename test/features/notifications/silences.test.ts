@@ -1,6 +1,7 @@
 /** The endpoints of silences, and their end. */
 import { setImmediate } from 'node:timers/promises'
 import { expect, onTestFinished, test } from 'vitest'
+import { warningsHeader, warningsIn } from '../../../src/base/warnings-header.ts'
 import { expireSilences } from '../../../src/features/notifications/silences/expiry.ts'
 import { aclWorld, type AclWorld } from '../../support/acl-world.ts'
 import { ManualClock } from '../../support/manual-clock.ts'
@@ -87,3 +88,23 @@ test.each([0, 8])(
     ])
   },
 )
+
+test.for([
+  [{ Service: 'prod/cart' }, ['-namespace=prod -service=cart']],
+  [{ Service: '', Node: 'prod/db' }, ['-namespace=prod -node=db']],
+  [{ Service: 'api/v1' }, []],
+  [{ Service: '', Node: 'rack/1' }, []],
+  [{ Service: 'cart' }, []],
+] as const)('a name as alerts write it gets advice, unless it exists: %j', async ([target, parts]) => {
+  const { ask } = aclWorld()
+  await ask('PUT /v1/catalog/register', {
+    Node: 'rack/1',
+    Address: '10.0.0.1',
+    Service: { Service: 'api/v1' },
+  })
+  const { status, headers } = await ask(put, { ...shop, ...target })
+  expect([status, warningsIn(headers[warningsHeader])]).toEqual([
+    200,
+    parts.map((part) => expect.stringContaining(part)),
+  ])
+})

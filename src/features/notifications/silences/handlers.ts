@@ -10,8 +10,10 @@ import {
   seesService,
   type Visibility,
 } from '../../../api/reading/visibility.ts'
+import { withWarnings } from '../../../api/replies.ts'
 import { formatDurationMs } from '../../../base/duration.ts'
 import { badRequest } from '../../../base/failure.ts'
+import { namespaceFault } from '../../../base/rules/namespace.ts'
 import { filterInSteps } from '../../../base/steps.ts'
 import { encodeRows } from '../../../consul-json/encode.ts'
 import type { ApiReply } from '../../../ports/request.ts'
@@ -75,7 +77,23 @@ export async function setSilence(context: RegistryContext, call: Call): Promise<
     expiresAt: setAt + Math.round(TTL),
     ...authorFields(call.rights.author),
   }
-  return write(context, call.request, changeTable(silenceTable, [{ put }]))
+  const reply = await write(context, call.request, changeTable(silenceTable, [{ put }]))
+  return withWarnings(reply, prefixWarnings(context, target))
+}
+
+/** Alerts write `prod/cart`, so people copy that. A name may have a slash and may be registered later, so it is not refused. */
+function prefixWarnings(
+  { registry: { state } }: RegistryContext,
+  { service, node }: Target,
+): readonly string[] {
+  const [kind, given] = service === '' ? ['node', node] : ['service', service]
+  const [, namespace = '', name] = /^([^/]+)\/(.+)$/.exec(given) ?? []
+  const exists =
+    service === '' ? state.catalog.nodeRecord(node) !== undefined : state.remembersService(service)
+  if (exists || namespaceFault(namespace)) return []
+  return [
+    `no ${kind} is called ${JSON.stringify(given)}, so this silences nothing; for one in a namespace, use -namespace=${namespace} -${kind}=${name}, or ?ns=${namespace} in the API`,
+  ]
 }
 
 /** Returns `false` if there was nothing to remove. */
