@@ -80,7 +80,10 @@ const lists = [
 ]
 
 function checkFilter({ text, context, place }: Snippet): void {
-  if (/^docs\/(reference\/)?(notifications|on-call)/.test(place) || /\bwatch\b/.test(context))
+  if (
+    /^docs\/(reference\/)?(notifications|on-call|namespace-monitoring)/.test(place) ||
+    /\bwatch\b/.test(context)
+  )
     return refuse(compileFilter(text).mistakes)
   const expression = parse(text)
   // The fields of entries depend on their kind, and those of the overview are its own.

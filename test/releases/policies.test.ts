@@ -199,15 +199,14 @@ test('where 0.9.0 falls through to "allow", the answer is the one that it gives 
     const pairs = ranks.map((_, at) =>
       before.map((each) => authorizerIn(each.compile(ranks.slice(at).flat()), 'xy')),
     )
-    const wrong: string[] = []
+    const shown = JSON.stringify(ranks)
     for (const resource of records)
       for (const access of ['read', 'list', 'write'] as const)
         for (const name of ['', 'a', 'ab', 'abc', 'z']) {
           // A rule has decided if both default policies give the same answer.
           const answers = pairs.map((pair) => pair.map((each) => each.allows(resource, access, name)))
           const expected = answers.find(([open, closed]) => open === closed)?.[0] ?? true
-          if (ours.allows(resource, access, name) !== expected) wrong.push(`${resource}:${access}:${name}`)
+          expect(ours.allows(resource, access, name), `${resource}:${access}:${name} ${shown}`).toBe(expected)
         }
-    expect(wrong, JSON.stringify(ranks)).toEqual([])
   }
 })

@@ -1,6 +1,9 @@
 /** The policies of the manual as they are written there, hosts, revocation, and a secondary datacenter. */
+import { spawn } from 'node:child_process'
 import { randomUUID } from 'node:crypto'
-import { readFileSync } from 'node:fs'
+import { once } from 'node:events'
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
@@ -15,14 +18,15 @@ import { AccessCluster, aclFlag, must, open, root, send } from './cluster.ts'
 
 const net = await claimNet()
 const [issuer, receiver] = [new Issuer(), await Receiver.start()]
-const [alertToken, watchToken] = [randomUUID(), randomUUID()]
+const [alertToken, plainAlertToken, watchToken] = [randomUUID(), randomUUID(), randomUUID()]
 const handler = (path: string): string => `http_handler_config { path = "${receiver.origin}/${path}" }`
 const keyWatch = (name: string): string =>
   `{ type = "keyprefix" prefix = "watched" namespace = "${name}" token = "${watchToken}" handler_type = "http" ${handler(name)} }`
 const cluster = new AccessCluster(net, {
   server: [
-    '-hcl=performance { http_threads = 1 } telemetry { prometheus_retention_time = "60s" disable_hostname = true }',
+    '-hcl=performance { http_threads = 1 } telemetry { prometheus_retention_time = "60s" disable_hostname = true catalog_metrics = true }',
     `-hcl=watches = [{ type = "health_changes" name = "on-call" for = "0s" token = "${alertToken}" ${handler('alerts')} }]`,
+    `-hcl=watches = [{ type = "health_changes" name = "plain" for = "0s" token = "${plainAlertToken}" ${handler('plain')} }]`,
   ],
   client: [
     '-hcl=check { id = "disk" name = "disk" ttl = "1h" status = "passing" }',
@@ -31,6 +35,15 @@ const cluster = new AccessCluster(net, {
 })
 const { server, client } = cluster
 const names = ['default', 'dev', 'prod']
+
+const manual = (page: string): string =>
+  readFileSync(join(import.meta.dirname, '../../../docs', page), 'utf8')
+
+function excerpt(page: string, pattern: RegExp): string {
+  const [found] = pattern.exec(manual(page)) ?? []
+  if (!found) throw new Error(`${page} has nothing like ${pattern}`)
+  return found
+}
 
 function shell(commands: string, token: string = root): Promise<Outcome> {
   const PATH = `${dirname(proconsul)}:${process.env['PATH']}`
@@ -93,13 +106,16 @@ beforeAll(async () => {
       Service: { Service: 'db' },
     })
   }
-  const page = readFileSync(
-    join(import.meta.dirname, '../../../docs/reference/namespace-policies.md'),
-    'utf8',
-  )
+  const page = manual('reference/namespace-policies.md')
   const commands = Array.from(page.matchAll(/^```sh\n([^]*?)^```$/gm), ([, block]) => block)
+  commands.push(
+    excerpt('notifications.md', /proconsul acl policy create -name=alerts .*\n/),
+    excerpt('cli.md', /proconsul acl policy create -name=metrics .*\n/),
+    excerpt('access-control.md', /proconsul acl policy create -name=replication .*\n/),
+  )
   expect(await shell(commands.join(''))).toMatchObject({ code: 0, stderr: '' })
   await cluster.tokenFor('alerts-everywhere', alertToken)
+  await cluster.tokenFor('alerts', plainAlertToken)
   await cluster.tokenFor('team-dev', watchToken)
   await must(client, 'PUT /v1/agent/token/agent', { Token: await cluster.tokenFor('host-web-1') })
 })
@@ -157,24 +173,38 @@ describe('the policies of the manual', () => {
 
   test('a pipeline promotes keys in one direction', async () => {
     const token = await cluster.tokenFor('promote')
-    expect(
-      await shell(
-        'proconsul kv export -namespace=dev config/ | proconsul kv import -namespace=prod -',
-        token,
+    await must(server, 'PUT /ns/prod/v1/catalog/register', {
+      Node: 'db-1',
+      Address: `${net}.8`,
+      Service: { Service: 'web' },
+      Check: { Name: 'up', ServiceID: 'web', Status: 'passing' },
+    })
+    const promotion = excerpt('namespaces.md', /^proconsul kv diff -source-namespace=dev[^`]*/m)
+    // `kv diff` exits with 2 if it finds differences.
+    const [outcome] = await Promise.all([
+      shell(`set +e\n${promotion.replace('-verify=5m', '-verify=4s')}`, token),
+      eventually(
+        'a program reads the new value',
+        async () => (await must(server, 'GET /ns/prod/v1/kv/config/web/colour?raw')) === 'dev',
       ),
-    ).toMatchObject({ code: 0 })
-    expect(await must(server, 'GET /ns/prod/v1/kv/config/web/colour?raw')).toBe('dev')
+    ])
+    expect(outcome, outcome.stdout + outcome.stderr).toMatchObject({
+      code: 0,
+      stderr: expect.not.stringContaining('denied'),
+    })
     expect(await allowedIn(token, 'PUT /v1/kv/config/a')).toBe('prod')
   })
 
   test.for([server, client])('DNS on $name answers where its token may read', async (agent) => {
     for (const [policy, expected] of [
       ['dns-everywhere', 'default dev prod'],
-      ['team-dev', 'dev'],
+      ['dns-dev', 'dev'],
     ] as const) {
       const Token = await cluster.tokenFor(policy)
       await must(agent, 'PUT /v1/agent/token/dns', { Token })
       await eventually(`it answers in ${expected}`, async () => (await resolvedIn(agent)) === expected)
+      const { answers } = await new DnsClient(agent.host).ask({ name: 'consul.service.consul', type: 'A' })
+      expect(answers).toHaveLength(1)
       await revoke(Token)
       await eventually('it answers nowhere', async () => (await resolvedIn(agent)) === '')
     }
@@ -197,6 +227,75 @@ describe('the policies of the manual', () => {
     }
     await eventually('all are reported', () =>
       names.every((name) => received('/alerts').includes(`down-${name}`)),
+    )
+    await eventually('the plain policy reports default', () => received('/plain').includes('down-default'))
+    expect(received('/plain')).not.toContain('down-prod')
+  })
+
+  test('a person sees the health of prod, or is told that it is hidden', async () => {
+    const health = async (token: string) => shell('proconsul health services -namespace=prod', token)
+    expect(await health(alertToken)).toMatchObject({ code: 0, stdout: expect.stringMatching(/db +passing/) })
+    for (const [token, reason] of [
+      [plainAlertToken, 'can read nothing in namespace prod'],
+      [await cluster.tokenWith('namespace "prod" { key "a" { policy = "read" } }'), 'others are hidden'],
+    ] as const)
+      expect(await health(token)).toMatchObject({
+        code: 0,
+        stdout: '',
+        stderr: expect.stringContaining(reason),
+      })
+  })
+
+  test('a scrape has the series of each namespace, or only those of the agent', async () => {
+    const scrape = (token: string) =>
+      must(server, 'GET /v1/agent/metrics?format=prometheus', undefined, token)
+    const token = await cluster.tokenFor('metrics-everywhere')
+    await eventually('it has db in all namespaces', async () => {
+      const series = (await scrape(token)).split('\n').filter((line) => line.includes('"db"'))
+      return new Set(series.map((line) => /namespace="(\w+)"/.exec(line)?.[1])).size === names.length
+    })
+    const ofAgent = await scrape(await cluster.tokenFor('metrics'))
+    expect([ofAgent.includes('consul_raft'), ofAgent.includes('"db"')]).toEqual([true, false])
+  })
+
+  test('one deny hides the secrets of all namespaces', async () => {
+    const Policies = ['team-dev', 'global-management', 'no-secrets'].map((Name) => ({ Name }))
+    for (const [SecretID, links, expected] of [
+      [randomUUID(), Policies, 'default dev prod'],
+      [randomUUID(), Policies.toSpliced(1, 1), 'dev'],
+    ] as const) {
+      await must(server, 'PUT /v1/acl/token', { SecretID, Policies: links })
+      expect(await allowedIn(SecretID, 'PUT /v1/kv/a')).toBe(expected)
+      expect(await allowedIn(SecretID, 'GET /v1/kv/secrets/a')).toBe('')
+    }
+  })
+
+  test('commands say that the pipeline policy displaces that for DNS', async () => {
+    const secret = randomUUID()
+    const displaces =
+      'namespace "dev" of the policy promote displaces namespace_prefix "" of the policy dns-everywhere'
+    const { stdout, stderr } = await shell(`
+      proconsul acl token create -secret=${secret} -policy-name=dns-everywhere -policy-name=promote
+      proconsul acl explain -token=${secret} -namespace=dev -resource=service:db`)
+    expect(stderr).toContain(`Warning: ${displaces}`)
+    expect(stdout).toContain(`is denied by the default policy\nNote: ${displaces}`)
+  })
+
+  test('the snapshot agent registers, takes its lock and saves a backup', async () => {
+    const token = await cluster.tokenWith(excerpt('backups.md', /^acl = "write"\n[^`]*/m))
+    const folder = mkdtempSync(join(tmpdir(), 'proconsul-backup-policy-'))
+    const flags = [`-local-path=${folder}`, `-http-addr=${server.host}:8500`, `-token=${token}`]
+    const agent = spawn(proconsul, ['snapshot', 'agent', ...flags], { stdio: 'ignore' })
+    const exited = once(agent, 'exit')
+    onTestFinished(async () => {
+      agent.kill()
+      await exited
+      rmSync(folder, { recursive: true })
+    })
+    await eventually('a backup is saved', () => readdirSync(folder).some((name) => name.endsWith('.snap')))
+    expect(await must(server, 'GET /v1/kv/consul-snapshot/lock')).toContain('"Session"')
+    await eventually('it is registered', async () =>
+      (await must(server, 'GET /v1/catalog/services')).includes('consul-snapshot'),
     )
   })
 })
@@ -280,14 +379,19 @@ test.for([
 
 test('creating a namespace lists the policies whose blocks now apply', async () => {
   const { stderr } = await shell('proconsul namespace create -name=beta')
-  expect(stderr).toContain('now apply in "beta": alerts-everywhere, dns-everywhere.')
+  expect(stderr).toContain(
+    'now apply in "beta": alerts-everywhere, dns-everywhere, metrics-everywhere, no-secrets.',
+  )
 })
 
 test.for([false, ...ifFull(true)])(
   'a secondary datacenter gives the same rights, with token replication: %s',
   async (copies) => {
     const name = `copies-${copies}`
-    const acl = aclFlag(`replication = "${root}"`, `enable_token_replication = ${copies}`)
+    const acl = aclFlag(
+      `replication = "${await cluster.tokenFor('replication')}"`,
+      `enable_token_replication = ${copies}`,
+    )
     const secondary = new AgentProcess(`${net}.${copies ? 4 : 3}`, name, [
       '-dev',
       acl,
