@@ -20,6 +20,9 @@ export const create = agentCommand({
   errorPrefix: 'Error creating namespace',
   async run(call) {
     await save(call, '/v1/namespace', definitionOf(call.flags))
+    call.cli.printError(
+      "Programs that name no namespace use their agent's default; namespace_listeners gives them a port, and strict_namespaces refuses them.",
+    )
   },
 })
 
