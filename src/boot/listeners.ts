@@ -55,6 +55,7 @@ export async function openListeners(parts: Parts, shutdown: Shutdown): Promise<O
     tokens: features.tokens,
     callers: role.control?.callers,
     grpcTls: autoEncrypt?.forHttps(certificates.grpc) ?? certificates.grpc,
+    refusals: basics.refusals,
     xdsObserver: features.xdsObserver,
   }
   for (const feature of services.used) if (feature.serve) shutdown.push(await feature.serve(serving))

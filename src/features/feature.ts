@@ -2,6 +2,7 @@
  * What a feature declares. The core receives these declarations as arguments and never imports a feature. A hook needs
  * at least two users: `src/boot/` calls anything that is specific to one feature by name.
  */
+import type { Refusals } from '../namespaces/agent/refusals.ts'
 import type { LocalNamespaces } from '../namespaces/agent/local-namespaces.ts'
 import type { Namespaces } from '../ports/namespaces.ts'
 import type { LocalServices } from '../agent/local/local-services.ts'
@@ -118,6 +119,8 @@ export interface ServingPorts extends Pick<AgentPorts, 'tokens' | 'callers'> {
   readonly apiInAgentDefault: ApiHandler
   /** Undefined if the agent records no consumers. */
   readonly xdsObserver?: XdsObserver | undefined
+  /** Reports what the namespace guard refuses. */
+  readonly refusals: Pick<Refusals, 'note'>
   /** For `ports.grpc_tls`. */
   readonly grpcTls: TlsSource
 }

@@ -2,7 +2,7 @@
 import type { Clock } from '../../../base/clock.ts'
 import type { Condition } from '../../../base/condition.ts'
 import { ownText } from '../../../base/own-text.ts'
-import { defaultNamespace } from '../../../base/rules/namespace.ts'
+import { defaultNamespace, type PortRule } from '../../../base/rules/namespace.ts'
 import type { Stop } from '../../../base/stop.ts'
 
 /** What an application's bootstrap file says about it. */
@@ -14,7 +14,7 @@ export interface BootstrapClaims {
 }
 
 /**
- * Undefined if a channel may use `default`. `agentDefault` is the agent's `default_namespace`.
+ * Undefined if a channel may use `default`. `rule` is that of the agent's ordinary ports.
  *
  * A bootstrap file in an image names only the local agent. On a host of dev, such a program would find dev's
  * instances by HTTP and DNS, but send its gRPC calls to production. A service identity is no such accident,
@@ -22,13 +22,18 @@ export interface BootstrapClaims {
  */
 export function whyNotDefault(
   { service, namespace }: BootstrapClaims,
-  agentDefault: string,
-): string | undefined {
-  if (agentDefault === defaultNamespace || service || namespace === defaultNamespace) return undefined
-  return (
-    `xDS serves only the namespace default, but the agent's default_namespace is ${agentDefault}; use DNS to call ${agentDefault}, ` +
-    "or write the bootstrap file with 'proconsul connect grpc-bootstrap -namespace=default'"
-  )
+  rule: PortRule,
+): { readonly reason: string; readonly isTrial: boolean } | undefined {
+  if (service || namespace === defaultNamespace) return undefined
+  const remedy = "or write the bootstrap file with 'proconsul connect grpc-bootstrap -namespace=default'"
+  if (rule.namespace !== defaultNamespace) {
+    const reason = `xDS serves only the namespace default, but the agent's default_namespace is ${rule.namespace}; use DNS to call ${rule.namespace}, ${remedy}`
+    // This is refused without the guard too, so starting a trial must not let it through.
+    return { reason, isTrial: false }
+  }
+  if (rule.kind !== 'naming') return undefined
+  const reason = `xDS serves only the namespace default, which strict_namespaces requires you to name; use DNS to call another, ${remedy}`
+  return { reason, isTrial: rule.isTrial }
 }
 
 /** A program that exits at its first failed call would be gone before anybody saw the condition. */

@@ -1,6 +1,7 @@
 /** Resolves a listener name to a channel or a server, and watches it. */
 import type { Cancellation } from '../../../base/cancellation.ts'
 import type { Clock } from '../../../base/clock.ts'
+import type { PortRule } from '../../../base/rules/namespace.ts'
 import { serviceProxy } from '../../../records/proxy.ts'
 import { serviceNameProblem } from '../ca/records.ts'
 import { denyAll } from '../envoy/rbac.ts'
@@ -18,8 +19,9 @@ export interface SubjectParts {
   readonly watch: Pick<MeshWatch, 'watchProxy' | 'watchUpstream'>
   readonly clock: Pick<Clock, 'after'>
   readonly lookup: Lookup
-  /** The agent's `default_namespace`. */
-  readonly agentDefault: string
+  readonly portRule: PortRule
+  /** Called for each channel that `strict_namespaces` or its trial objects to. */
+  readonly onRefusal: (name: string, rule: PortRule) => void
 }
 
 export interface Caller extends BootstrapClaims {
@@ -58,9 +60,14 @@ function channel(name: string, caller: Caller, parts: SubjectParts): Subject | U
     const problem = 'expected xds:///NAME with the name of one service'
     return { resources: failingChannel(name, problem), problems: [problem] }
   }
-  const refusal = whyNotDefault(caller, parts.agentDefault)
-  if (refusal !== undefined)
-    return { resources: failingChannel(name, refusal), problems: [refusal], namespaceRefusal: refusal }
+  const { portRule, onRefusal } = parts
+  const refusal = whyNotDefault(caller, portRule)
+  if (refusal) {
+    const { reason, isTrial } = refusal
+    if (portRule.kind !== 'open') onRefusal(name, { ...portRule, isTrial })
+    if (!isTrial)
+      return { resources: failingChannel(name, reason), problems: [reason], namespaceRefusal: reason }
+  }
   return {
     denied: failingChannel(name, 'the token lacks service:read'),
     async *follow(cancellation) {

@@ -1,6 +1,7 @@
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { Cancellation } from '../../../../src/base/cancellation.ts'
 import { silentLogger } from '../../../../src/base/logger.ts'
+import { openPort, type PortRule } from '../../../../src/base/rules/namespace.ts'
 import { serverListenerPrefix } from '../../../../src/features/mesh/grpc/bootstrap.ts'
 import { refreshMs } from '../../../../src/features/mesh/grpc/host-names.ts'
 import { RefusedChannels, rememberedMs } from '../../../../src/features/mesh/grpc/namespace-guard.ts'
@@ -20,7 +21,8 @@ let agent: FakeAgent
 let clock: ManualClock
 let cancellation: Cancellation
 let hosts: Map<string, string>
-let agentDefault: string
+let portRule: PortRule
+let reports: string[]
 let refused: RefusedChannels
 let isTokenKnown: boolean
 let problems: unknown[]
@@ -30,7 +32,7 @@ beforeEach(() => {
   isTokenKnown = true
   ;[agent, clock, cancellation] = [new FakeAgent(), new ManualClock(), new Cancellation()]
   ;[hosts, problems, newest] = [new Map(), [], undefined]
-  ;[agentDefault, refused] = ['default', new RefusedChannels(clock)]
+  ;[portRule, reports, refused] = [openPort('default'), [], new RefusedChannels(clock)]
 })
 
 afterEach(async () => {
@@ -53,7 +55,8 @@ function feedFor(userAgent: string, metadata: Record<string, string> = {}): Feed
     watch,
     log,
     clock,
-    agentDefault,
+    portRule,
+    onRefusal: (name, { isTrial }) => reports.push(`${isTrial ? 'would refuse' : 'refused'} ${name}`),
     refused,
     knowsRights: () => Promise.resolve(isTokenKnown),
     lookup: (host) => Promise.resolve(hosts.get(host)),
@@ -231,7 +234,7 @@ test.each([
 ])(
   'on a host of %s, a channel to %s with %j follows default: %s',
   async (ofHost, name, metadata, isServed) => {
-    agentDefault = ofHost
+    portRule = openPort(ofHost)
     setService('shop', ['10.0.0.1'])
     await ask([name], metadata)
     expect(agent.open > 0).toBe(isServed)
@@ -240,15 +243,38 @@ test.each([
   },
 )
 
+test.each([
+  ['open', 'dev', false, {}, false, ''],
+  ['naming', 'default', false, {}, false, 'refused shop'],
+  ['naming', 'default', false, { proconsul_namespace: 'dev' }, false, 'refused shop'],
+  ['naming', 'default', false, { proconsul_namespace: 'default' }, true, ''],
+  ['naming', 'default', false, { service: 'web' }, true, ''],
+  ['naming', 'default', true, {}, true, 'would refuse shop'],
+  ['fixed', 'default', false, {}, true, ''],
+  ['fixed', 'dev', false, {}, false, 'refused shop'],
+  ['fixed', 'dev', true, {}, false, 'refused shop'],
+  ['fixed', 'dev', false, { proconsul_namespace: 'default' }, true, ''],
+] as const)(
+  'with %s ports for %s (trial: %s), a channel with %j follows default: %s',
+  async (...[kind, namespace, isTrial, metadata, isServed, report]) => {
+    portRule = { kind, namespace, isTrial }
+    setService('shop', ['10.0.0.1'])
+    await ask(['shop'], metadata)
+    expect(agent.open > 0).toBe(isServed)
+    expect(textOf('route').includes('-namespace=default')).toBe(!isServed)
+    expect(reports.join()).toBe(report)
+  },
+)
+
 test('a server on a host of another namespace follows default', async () => {
-  agentDefault = 'dev'
+  portRule = openPort('dev')
   await ask([`${serverListenerPrefix}10.0.0.1:80`], { service: 'web' })
   expect(agent.open).toBeGreaterThan(0)
   expect(refused.conditions()).toEqual([])
 })
 
 test('refused channels are reported until a while after the last has closed, also without servers', async () => {
-  ;[agentDefault, isTokenKnown] = ['dev', false]
+  ;[portRule, isTokenKnown] = [openPort('dev'), false]
   const feed = await ask(['cart', 'shop'])
   feed.subscribe?.('listener', new Set(['shop']))
   await pass(rememberedMs)

@@ -59,6 +59,7 @@ async function open(config: AgentConfig) {
       apiInAgentDefault: () => Promise.reject(new Error('xDS uses only default')),
       tokens: undefined,
       callers: undefined,
+      refusals: { note: () => {} },
       grpcTls: grpc.current && !grpc.current.certificate ? issued : grpc,
     },
     () => Promise.resolve({} as Proxies),
