@@ -1,5 +1,5 @@
 /** Services and checks in configuration files. They have the same format as registration requests. */
-import { defaultNamespaceSetting } from './namespace.ts'
+import { defaultNamespaceSetting, reportUnnamed } from './namespace.ts'
 import { defaultNamespace, meshFault, namespaceFault } from '../base/rules/namespace.ts'
 import { readServiceBody, serviceRegistration } from '../consul-json/agent-service-body.ts'
 import { checkDefinition, readCheckBody } from '../consul-json/check-body.ts'
@@ -9,6 +9,7 @@ import type { CheckDefinition, ServiceRegistration } from '../ports/local-servic
 import type { Choices } from './choices.ts'
 import { portRangeOf } from './converters.ts'
 import { adviseOnCheck, asInFiles, kindFault } from './definition-advice.ts'
+import type { Resolver } from './resolver.ts'
 import { rule, setting } from './setting.ts'
 import { isObject, spellingOf, type Block } from './values.ts'
 
@@ -56,9 +57,7 @@ const blockSettings = {
   }),
 }
 
-export const definitions = rule(blockSettings, (_, resolver) =>
-  resolveDefinitions(resolver.choices, resolver.get(defaultNamespaceSetting)),
-)
+export const definitions = rule(blockSettings, (_, resolver) => resolveDefinitions(resolver))
 
 /** For sidecars without a port. */
 export const sidecarPorts = rule(
@@ -123,7 +122,9 @@ function withCheckLast(service: Block): Block {
   return { ...others, checks: [checks ?? [], check ?? []].flat() }
 }
 
-function resolveDefinitions(choices: Choices, agentDefault: string): Definitions {
+function resolveDefinitions(resolver: Resolver): Definitions {
+  const { choices } = resolver
+  const agentDefault = resolver.get(defaultNamespaceSetting)
   const checkBlocks = [
     ...(choices.get(blockSettings.check) ?? []),
     ...(choices.get(blockSettings.checks) ?? []),
@@ -138,6 +139,7 @@ function resolveDefinitions(choices: Choices, agentDefault: string): Definitions
       const file = choices.fileOf(block)
       const isUnchecked = registration.checks.length === 0
       if (isUnchecked && !neighbours.has(file)) neighbours.set(file, registration.service.id)
+      if (named === undefined) reportUnnamed(resolver, placeOf(choices, 'service', block))
       return placedService(registration, named ?? agentDefault)
     }),
     checks: each(choices, { what: 'check', blocks: checkBlocks }, (block) => {
@@ -149,6 +151,8 @@ function resolveDefinitions(choices: Choices, agentDefault: string): Definitions
       const definition = checkDefinition(body, 'Bad check status')
       adviseOnCheck(definition, neighbours.get(choices.fileOf(block)), warn)
       if (named === undefined) refuseAmbiguousAlias(definition, agentDefault)
+      if (named === undefined && definition.serviceId)
+        reportUnnamed(resolver, placeOf(choices, 'check', block))
       return placedCheck(definition, named ?? (definition.serviceId ? agentDefault : defaultNamespace))
     }),
   }
@@ -208,12 +212,15 @@ function each<T>(choices: Choices, { what, blocks }: Source, read: (block: Block
       return [read(block)]
     } catch (error) {
       if (!(error instanceof RegistryError)) throw error
-      const id = Object.entries(block).find(([key]) => /^(name|id|checkid|check_id)$/i.test(key))?.[1] ?? ''
-      const place = `${what} ${JSON.stringify(id)} in ${choices.fileOf(block)}`
-      choices.problems.push(`Failed to register ${place}: ${error.message}`)
+      choices.problems.push(`Failed to register ${placeOf(choices, what, block)}: ${error.message}`)
       return []
     }
   })
+}
+
+function placeOf(choices: Choices, what: Source['what'], block: Block): string {
+  const id = Object.entries(block).find(([key]) => /^(name|id|checkid|check_id)$/i.test(key))?.[1] ?? ''
+  return `${what} ${JSON.stringify(id)} in ${choices.fileOf(block)}`
 }
 
 function decode<T>(block: Block, read: Reader<T>): T {

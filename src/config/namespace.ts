@@ -41,3 +41,15 @@ export const portRuleSetting = rule(
       kind === 'open' ? {} : { StrictNamespaces: !isTrial, StrictNamespacesTrial: isTrial },
   },
 )
+
+/**
+ * For a service, check or watch without a `namespace`. On a host that several environments share, a file of
+ * dev's that forgot it would register in `default`, where production's callers find it.
+ */
+export function reportUnnamed(resolver: Resolver, what: string): void {
+  const { kind, isTrial } = resolver.get(portRuleSetting)
+  if (kind !== 'naming') return
+  const text = `${what} has no namespace, which strict_namespaces ${isTrial ? 'would refuse' : 'refuses'}; add one, such as namespace = "default"`
+  if (isTrial) resolver.warnings.push(text)
+  else resolver.problems.push(text)
+}

@@ -3,6 +3,7 @@ import { defaultNamespace, namespaceFault } from '../base/rules/namespace.ts'
 import { withoutLogin } from '../base/net/without-login.ts'
 import { formatDurationMs, parseDurationMs } from '../base/duration.ts'
 import { nearest } from '../base/syntax/nearest.ts'
+import { reportUnnamed } from './namespace.ts'
 import type { Resolver } from './resolver.ts'
 import { setting } from './setting.ts'
 import { isObject, type Block } from './values.ts'
@@ -245,14 +246,20 @@ export const watches = setting('watches', {
   convert: readWatches,
 })
 
-function readWatches(blocks: readonly Block[], { problems, choices }: Resolver): readonly Watch[] {
+function readWatches(blocks: readonly Block[], resolver: Resolver): readonly Watch[] {
+  const { problems, choices } = resolver
   const featureTypes = choices.schema.features.flatMap(({ watchTypes = [] }) => watchTypes)
   return blocks.flatMap((block) => {
     const { type } = block
     if (featureTypes.some((each) => each === type)) return []
     try {
       typeOf(block, featureTypes)
-      return [readWatch(block)]
+      const watch = readWatch(block)
+      const { subject, namespace } = watch
+      const dependsOnNamespace = !isOnlyInDefault(subject) && subject.type !== 'connect_roots'
+      if (dependsOnNamespace && !namespace)
+        reportUnnamed(resolver, `watch ${JSON.stringify(subject)} in ${choices.fileOf(block)}`)
+      return [watch]
     } catch (error) {
       problems.push(`Failed to parse watch (${JSON.stringify({ type })}): ${(error as Error).message}`)
       return []

@@ -1,5 +1,7 @@
 import { expect, test } from 'vitest'
 import { definitionsIn } from '../../src/config/definitions.ts'
+import { loadConfig } from '../../src/config/load.ts'
+import { schema } from '../../src/features/features.ts'
 import { configOf } from '../features/docker/world.ts'
 
 test("services and their checks follow the agent's default, but the host's checks stay in default", () => {
@@ -40,4 +42,33 @@ test.each([
   ['watches = [{ type = "nodes", namespace = "*", args = ["true"] }]', 'Invalid namespace "*"'],
 ])('%s is refused', (hcl, problem) => {
   expect(() => configOf(hcl)).toThrow(problem)
+})
+
+const watchOf = (fields: string) => `watches = [{ ${fields}, args = ["cat"] }]`
+
+test.each([
+  ['service { name = "a" }', 'service "a"'],
+  ['services = [{ name = "a", namespace = "" }]', 'service "a"'],
+  ['service { name = "a", meta { namespace = "dev" } }', 'service "a"'],
+  ['check { name = "c", ttl = "1m", service_id = "a" }', 'check "c"'],
+  [watchOf('type = "key", key = "k"'), 'watch {"type":"key","key":"k"}'],
+  [watchOf('type = "nodes", namespace = ""'), 'watch {"type":"nodes"}'],
+  ['service { name = "a", namespace = "default", check { ttl = "1m" } }', ''],
+  ['check { name = "c", ttl = "1m", service_id = "a", namespace = "prod" }', ''],
+  ['check { name = "disk", ttl = "1m" }', ''],
+  [watchOf('type = "nodes", namespace = "prod"'), ''],
+  [watchOf('type = "event"'), ''],
+  [watchOf('type = "connect_roots"'), ''],
+  [watchOf('type = "connect_leaf", service = "a"'), ''],
+  [watchOf('type = "health_changes"'), ''],
+])('in %s, only a naming agent misses the namespace of [%s]', (hcl, what) => {
+  const complaintsWith = (guard: string) => {
+    const flags = ['-dev', `-hcl=${guard}`, `-hcl=${hcl}`]
+    const { problems, warnings } = loadConfig(flags, { name: 'n1', addresses: [] }, schema)
+    return [problems, warnings.filter((each) => each.includes('namespace'))]
+  }
+  const expected = what ? [expect.stringContaining(`${what} in -hcl has no namespace`)] : []
+  expect(complaintsWith('strict_namespaces = true')).toEqual([expected, []])
+  expect(complaintsWith('strict_namespaces_trial = true')).toEqual([[], expected])
+  expect(complaintsWith('strict_namespaces = true default_namespace = "dev"')).toEqual([[], []])
 })

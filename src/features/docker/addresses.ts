@@ -1,5 +1,6 @@
 /** Chooses the address at which callers reach a port of a container. Pure. */
 import { type Address, isAnyAddress } from '../../base/net/address.ts'
+import type { PortRule } from '../../base/rules/namespace.ts'
 import type { Container, Network, Port } from './container.ts'
 import type { Problems } from './labels.ts'
 
@@ -10,6 +11,8 @@ export interface Site {
   readonly hostAddress: string
   /** Callers are on these networks, so a container's address there takes precedence over its published ports. */
   readonly networks: readonly string[]
+  /** Where callers must name a namespace, so must containers. */
+  readonly portRule?: PortRule
 }
 
 interface SiteSettings {

@@ -32,7 +32,8 @@ export function openDocker(
   let condition: Condition | undefined
   const site = (): Site => {
     const { nodeName, advertiseHost } = config
-    return siteOf({ ...settingsOf(config, dockerSettings), nodeName, advertiseHost }, agentNetworks)
+    const settings = { ...settingsOf(config, dockerSettings), nodeName, advertiseHost }
+    return { ...siteOf(settings, agentNetworks), portRule: agent.config.portRule }
   }
 
   function start({ locals, tokens }: Pick<AgentPorts, 'locals' | 'tokens'>): Stop {

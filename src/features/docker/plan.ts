@@ -40,6 +40,14 @@ const labelCharactersMax = 16_384
 export function planOf(container: Container, site: Site): Plan {
   const fault = container.namespace && namespaceFault(container.namespace)
   if (fault) return { services: [], problems: [`proconsul.namespace: ${fault}`] }
+  const plan = planServices(container, site)
+  if (site.portRule?.kind !== 'naming' || container.namespace || plan.services.length === 0) return plan
+  const { isTrial } = site.portRule
+  const problem = `it has no namespace, which strict_namespaces ${isTrial ? 'would refuse' : 'refuses'}; add a label such as proconsul.namespace=default`
+  return { services: isTrial ? plan.services : [], problems: [problem, ...plan.problems] }
+}
+
+function planServices(container: Container, site: Site): Plan {
   const problems: Problems = new Set(namingProblems(container))
   const services = new Map<string, PlannedService>()
   const choices = isNamed(container) ? choosePorts(container, problems) : []

@@ -26,3 +26,18 @@ test('after a change of the default, the services of containers move', async () 
   await agent.until(() => agent.placed() === 'dev/web')
   expect(agent.ids()).toEqual([])
 })
+
+test.each([
+  ['strict_namespaces = true', 'prod/web', ['refuses']],
+  ['strict_namespaces_trial = true', 'default/web prod/web', ['would refuse']],
+  ['strict_namespaces = true default_namespace = "dev"', 'dev/web prod/web', []],
+])('with %s, containers with and without the label give %s', async (hcl, placed, verbs) => {
+  const { engine } = await aHost()
+  engine.set('no-service', { ...inside(''), labels: {} })
+  engine.set('plain', inside(''))
+  engine.set('prod', inside('prod'))
+  const agent = await anAgent(engine, { hcl })
+  await agent.until(() => agent.placed() === placed && agent.warnings.length >= verbs.length)
+  expect(agent.placed()).toBe(placed)
+  expect(agent.warnings).toEqual(verbs.map((verb) => expect.stringMatching(`plain.*${verb}; add a label`)))
+})
