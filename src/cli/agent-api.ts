@@ -17,9 +17,15 @@ import type { FlagTable, FlagValues } from '../config/flags.ts'
 import { exactText, parseExact } from '../base/syntax/exact-json.ts'
 import { RegistryError, isFailure } from '../base/failure.ts'
 import { expiryGuard } from '../base/rules/key-expiry.ts'
-import { defaultNamespace, namespaceFault, namespaceHeader } from '../base/rules/namespace.ts'
+import {
+  defaultNamespace,
+  namespaceFault,
+  namespaceHeader,
+  onlyNamespaceHeader,
+} from '../base/rules/namespace.ts'
 import { decodeText } from '../base/text.ts'
 import { replyOf, type ApiHandler } from '../ports/request.ts'
+import { observerHeader } from '../ports/route.ts'
 import { TransientCliError, CliError } from './cli-error.ts'
 import { DefaultKeeper } from './default-keeper.ts'
 import { oncePerPipe } from './pipes.ts'
@@ -97,6 +103,7 @@ export class AgentApi {
   readonly #options: AgentApiOptions
   readonly #choice: NamespaceChoice
   #answeredFrom: string | undefined
+  #isPortFixed = false
   #keeper: DefaultKeeper | undefined
 
   constructor(options: AgentApiOptions) {
@@ -147,11 +154,15 @@ export class AgentApi {
     return new AgentApi({ ...this.#options, flags: { ...this.#options.flags, namespace } })
   }
 
-  /** The same agent, for a command that keeps running in `default`. Does not cover `open` and `transfer`. */
-  keepingDefault(): AgentApi {
-    if (this.namedNamespace !== undefined) return this
+  /** Whether the port has said that it serves only one namespace. */
+  get isPortFixed(): boolean {
+    return this.#isPortFixed
+  }
+
+  /** The same agent, for `stayInDefault`. Does not cover `open` and `transfer`. */
+  keepingDefault(onNotServed: () => void): AgentApi {
     const api = new AgentApi(this.#options)
-    api.#keeper = new DefaultKeeper()
+    api.#keeper = new DefaultKeeper(onNotServed)
     return api
   }
 
@@ -170,6 +181,12 @@ export class AgentApi {
   /** Returns the JSON body of a 200 response. */
   async get<T>(path: string, query?: Query): Promise<T> {
     const { body } = await this.send('GET', path, query && { query })
+    return this.read(body)
+  }
+
+  /** `get` for a read that the command can do without. The namespace guard does not report its refusal. */
+  async observe<T>(path: string, query: Query): Promise<T> {
+    const { body } = await this.send('GET', path, { query, headers: { [observerHeader]: '1' } })
     return this.read(body)
   }
 
@@ -251,7 +268,8 @@ export class AgentApi {
         ? this.#client.request(method, path, call)
         : response
     }
-    const response = await (this.#keeper?.send((given) => send({ given })) ?? send(this.#choice))
+    const response = await (this.#keeper?.send((given) => send(given ? { given } : this.#choice)) ??
+      send(this.#choice))
     this.#noteNamespace(response)
     return response
   }
@@ -268,6 +286,7 @@ export class AgentApi {
   }
 
   #noteNamespace({ headers }: Pick<ApiResponse, 'headers'>): void {
+    this.#isPortFixed = onlyNamespaceHeader.toLowerCase() in headers
     const name = headers[namespaceHeader.toLowerCase()]
     if (typeof name === 'string' && !namespaceFault(name)) this.#answeredFrom = name
   }

@@ -1,11 +1,11 @@
 /** What commands do about the namespace that they are in; see docs/reference/namespace-commands.md. */
 import { splitAddress } from '../../sdk/src/transport/namespace.ts'
 import { keyPath } from '../base/rules/key-path.ts'
-import { defaultNamespace } from '../base/rules/namespace.ts'
+import { defaultNamespace, withNamespacePrefix } from '../base/rules/namespace.ts'
 import { exactText } from '../base/syntax/exact-json.ts'
 import { printable } from '../base/syntax/printable.ts'
 import { observerHeader } from '../ports/route.ts'
-import type { AgentApi } from './agent-api.ts'
+import type { AgentApi, ApiCall } from './agent-api.ts'
 import { CliError, TransientCliError } from './cli-error.ts'
 import type { CliEnvironment } from './environment.ts'
 
@@ -25,10 +25,13 @@ export function namespaceFlags(api: AgentApi): string[] {
  * For commands that change many keys, once they have read some. The line that empties dev on one host would
  * empty prod on the next, and nothing in it shows the difference.
  */
-export function expectNamedNamespace({ namespace, namedNamespace }: AgentApi): void {
+export function expectNamedNamespace({ namespace, namedNamespace, isPortFixed }: AgentApi): void {
   if (namespace === undefined || namedNamespace !== undefined) return
+  const [chooser, other] = isPortFixed
+    ? ['this port', 'use another port']
+    : ["the agent's default_namespace", 'name another']
   throw new CliError(
-    `Error! Only the agent's default_namespace chose "${namespace}", and this command changes many keys; confirm it with -namespace=${namespace}, or name another. Nothing was written.`,
+    `Error! Only ${chooser} chose "${namespace}", and this command changes many keys; confirm it with -namespace=${namespace}, or ${other}. Nothing was written.`,
   )
 }
 
@@ -54,26 +57,70 @@ export function expectOwnNamespace(api: AgentApi, key: string, inFile: unknown):
   )
 }
 
+const probeCall = (): ApiCall => ({
+  signal: AbortSignal.timeout(probeMsMax),
+  headers: { [observerHeader]: '1' },
+})
+
 /** Needs neither servers nor a permission. If the agent fails, the command's own requests report that. */
-async function findNamespace(api: AgentApi): Promise<string | undefined> {
-  if (api.namedNamespace === undefined)
-    await api.send('GET', '/v1/agent/checks', { signal: AbortSignal.timeout(probeMsMax) }).catch(() => {})
-  return api.namespace
+async function reachesDefault(api: AgentApi): Promise<boolean> {
+  try {
+    if (api.namedNamespace === undefined) await api.send('GET', '/v1/agent/checks', probeCall())
+  } catch (error) {
+    if (error instanceof CliError && error.errorCode === 'namespace.required') return false
+  }
+  return api.namespace === undefined
 }
+
+const listenerRemedy = 'give default a port in namespace_listeners, and pass that with -http-addr'
 
 /** Does not switch by itself, because a command on a host of dev would then reach production. */
 export async function expectDefaultNamespace(api: AgentApi, feature: string): Promise<void> {
-  const name = await findNamespace(api)
-  if (name === undefined) return
-  const chooser = api.namedNamespace ? 'this command is in' : "the agent's default_namespace is"
+  if (await reachesDefault(api)) return
+  const remedy = api.isPortFixed ? listenerRemedy : 'pass -namespace=default'
   throw new CliError(
-    `Error: ${feature} works only in the namespace default, but ${chooser} ${JSON.stringify(name)}; to use it there, pass -namespace=default`,
+    `Error: ${feature} works only in the namespace default, but ${whyElsewhere(api)}; to use it there, ${remedy}`,
   )
+}
+
+function whyElsewhere({ namespace, namedNamespace, isPortFixed }: AgentApi): string {
+  if (namespace === undefined) return 'this port needs a name, because of strict_namespaces'
+  const name = JSON.stringify(namespace)
+  if (namedNamespace) return `this command is in ${name}`
+  return isPortFixed ? `this port serves only ${name}` : `the agent's default_namespace is ${name}`
 }
 
 /** For work on behalf of the whole cluster. Names `default` only if needed, since older agents log that as an error. */
 export async function inDefaultNamespace(api: AgentApi): Promise<AgentApi> {
-  return (await findNamespace(api)) === undefined ? api : api.withNamespace(defaultNamespace)
+  return (await reachesDefault(api)) ? api : api.withNamespace(defaultNamespace)
+}
+
+/**
+ * The same for a command that keeps writing, which names `default` at every agent that has namespaces. If it waited
+ * until the agent restarts with another default, its next session or registration would already be in that one.
+ */
+export async function pinnedToDefault(api: AgentApi): Promise<AgentApi> {
+  if (api.namedNamespace !== undefined) return api.withNamespace(defaultNamespace)
+  return api.send('GET', withNamespacePrefix(defaultNamespace, '/v1/agent/version'), probeCall()).then(
+    () => api.withNamespace(defaultNamespace),
+    () => inDefaultNamespace(api),
+  )
+}
+
+/**
+ * For a command that keeps running in `default`. `notServed` is aborted with a `CliError` once the port serves only
+ * another namespace. The command must then end, or it would look healthy while it misses all intentions or backups.
+ */
+export function stayInDefault(asGiven: AgentApi): {
+  readonly api: AgentApi
+  readonly notServed: AbortSignal
+} {
+  const notServed = new AbortController()
+  const sentence = `Error: this command needs the namespace default, but ${asGiven.address} serves only another; ${listenerRemedy}`
+  return {
+    api: asGiven.keepingDefault(() => notServed.abort(new CliError(sentence))),
+    notServed: notServed.signal,
+  }
 }
 
 /** The variables for a program that the command starts. The agent's default must not become an explicit choice. */

@@ -3,6 +3,7 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { AgentApi } from '../../src/cli/agent-api.ts'
+import { stayInDefault } from '../../src/cli/namespaces.ts'
 import { runWith } from './fake-environment.ts'
 
 /** Answers with the namespace of each request. `homeAt` gets its number; undefined stands for Consul. */
@@ -20,7 +21,7 @@ async function agentWith(homeAt: (count: number) => string | undefined, statusEl
   onTestFinished(() => server.close().closeAllConnections())
   const address = `127.0.0.1:${(server.address() as AddressInfo).port}`
   const api = new AgentApi({ flags: { 'http-addr': address }, environment: {}, errorPrefix: '' })
-  return { api: api.keepingDefault(), asked, address }
+  return { api: stayInDefault(api).api, asked, address }
 }
 
 const devAfterFirst = (count: number): string => (count === 1 ? 'default' : 'dev')

@@ -42,11 +42,11 @@ async function otherNamespaces(api: AgentApi): Promise<readonly string[]> {
 async function listIn(api: AgentApi): Promise<readonly Instance[]> {
   const found: Instance[] = []
   const query = { stale: true, 'node-meta': 'cluster-services:true' }
-  const nodes = (await api.get<readonly Node[]>('/v1/catalog/nodes', query)).values()
+  const nodes = (await api.observe<readonly Node[]>('/v1/catalog/nodes', query)).values()
   const readNodes = async (): Promise<void> => {
     for (const { Node: node } of nodes) {
       const path = `/v1/catalog/node/${encodeURIComponent(node)}`
-      const contents = await api.get<{ readonly Services: object } | null>(path, { stale: true })
+      const contents = await api.observe<{ readonly Services: object } | null>(path, { stale: true })
       for (const id of Object.keys(contents?.Services ?? {}))
         found.push({ id, node, namespace: api.namespace })
     }

@@ -102,7 +102,7 @@ function drainsIn(api: AgentApi, record: Override): readonly Drain[] {
 async function drainingOverrides(api: AgentApi, service: string | undefined): Promise<readonly Drain[]> {
   try {
     const node = await nodeOf(api, service)
-    const all = await api.get<readonly Override[]>('/v1/catalog/overrides', { node, stale: true })
+    const all = await api.observe<readonly Override[]>('/v1/catalog/overrides', { node, stale: true })
     return all
       .filter(({ ServiceID }) => !service || [service, ''].includes(ServiceID))
       .flatMap((each) => drainsIn(api, each))
@@ -120,7 +120,8 @@ async function nodeOf(api: AgentApi, service: string | undefined): Promise<strin
   if (!service) return NodeName
   const filter = `ServiceID == ${JSON.stringify(service)}`
   return (
-    Object.values(await api.get<Record<string, Check>>('/v1/agent/checks', { filter }))[0]?.Node ?? NodeName
+    Object.values(await api.observe<Record<string, Check>>('/v1/agent/checks', { filter }))[0]?.Node ??
+    NodeName
   )
 }
 

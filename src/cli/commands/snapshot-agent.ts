@@ -13,7 +13,7 @@ import { LockKeys } from '../lock/lock-keys.ts'
 import { Mutex } from '../lock/mutex.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliEnvironment } from '../environment.ts'
-import { inDefaultNamespace } from '../namespaces.ts'
+import { pinnedToDefault, stayInDefault } from '../namespaces.ts'
 
 const flagTable = { ...scheduleFlags, ...storeFlags, ...clusterFlags }
 
@@ -68,7 +68,7 @@ async function runForever({ plan, intervalMs, flags, cli }: Schedule): Promise<v
   // Needs no permission, and shows whether an agent responds. After a boot, it may still be looking for a server, and return 500.
   await plan.api.send('GET', '/v1/status/leader', { accept: 500 })
   // A backup covers all namespaces. With a lock in each, several instances would be active at once.
-  const api = await inDefaultNamespace(plan.api)
+  const { api, notServed } = stayInDefault(await pinnedToDefault(plan.api))
   const status = newStatus(intervalMs)
   const address = flags['metrics-addr'] ? parseMetricsAddress(flags['metrics-addr']) : undefined
   const metrics = address && (await serveMetrics(address, () => renderMetrics(status)))
@@ -80,8 +80,9 @@ async function runForever({ plan, intervalMs, flags, cli }: Schedule): Promise<v
   const registration = new Registration({ api, service, address, deregisterAfterMs })
   const contest = new Mutex(new LockKeys(api), flags['lock-key'] || 'consul-snapshot/lock')
   const agent = new SnapshotAgent({ api, plan, contest, registration, status, maxFailures, report })
-  await agent.run(stop.signal)
+  await agent.run(AbortSignal.any([stop.signal, notServed]))
   metrics?.close()
+  notServed.throwIfAborted()
 }
 
 /** Command-line flags take precedence over config files. */

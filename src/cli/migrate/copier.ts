@@ -1,4 +1,5 @@
 /** Copies Consul's state into the new cluster, without ever overwriting data that was written there. */
+import { defaultNamespace } from '../../base/rules/namespace.ts'
 import { TransientCliError, CliError } from '../cli-error.ts'
 import { contentOf, fetchArchive } from './archive.ts'
 import type { Content } from './content.ts'
@@ -35,7 +36,9 @@ export class Copier {
     await this.#cluster.ask(async (agent) => {
       // Applications may have written since then.
       if (mayHaveArrived && !this.#mayReplace) await this.#refuseOwnData(content)
-      await longRequest(agent, restore).catch((error: unknown) => {
+      // Agents with strict_namespaces need this name, and those without namespaces ignore it here.
+      const query = agent.namedNamespace ? {} : { ns: defaultNamespace }
+      await longRequest(agent, { ...restore, query }).catch((error: unknown) => {
         mayHaveArrived ||= error instanceof TransientCliError
         throw error
       })

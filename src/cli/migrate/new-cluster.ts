@@ -3,6 +3,7 @@ import type { AgentApi } from '../agent-api.ts'
 import { primaryError, TransientCliError, CliError } from '../cli-error.ts'
 import { isConsul, type AgentSelf } from './agent-status.ts'
 import type { Cluster } from './cluster.ts'
+import { isWrongPort } from './retry-policy.ts'
 
 export class NewCluster {
   readonly #clusters: readonly Cluster[]
@@ -31,6 +32,7 @@ export class NewCluster {
           this.#current = address
           return answer
         } catch (error) {
+          if (isWrongPort(error)) throw error
           problems.push(error)
           // Another token would not help.
           if (error instanceof TransientCliError) break

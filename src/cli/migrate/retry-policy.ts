@@ -10,6 +10,10 @@ const retryDelayMs = exponentialBackoff({ min: 1_000, max: 10_000 })
  */
 const rejectionsMax = 30
 
+/** A namespace listener never accepts a restore, so the command has the wrong port. */
+export const isWrongPort = (error: unknown): boolean =>
+  error instanceof CliError && error.errorCode === 'namespace.not-served'
+
 interface Limits {
   readonly attemptsMax?: number | undefined
   /** This many rejections at startup indicate a mistake in the command. */
@@ -36,7 +40,7 @@ export class RetryPolicy {
 
   /** Throws the error if trying again is pointless. */
   backoffMsAfter(error: unknown): number {
-    if (!(error instanceof CliError)) throw error
+    if (!(error instanceof CliError) || isWrongPort(error)) throw error
     this.#failures += 1
     if (!(error instanceof TransientCliError)) this.#rejections += 1
     const isPermanent = this.#rejections >= (this.#hasSucceeded ? rejectionsMax : this.#firstRejectionsMax)

@@ -17,7 +17,7 @@ import { agentCommand } from '../../command.ts'
 import { CliError } from '../../cli-error.ts'
 import type { CliEnvironment } from '../../environment.ts'
 import { askAgent } from './envoy/agent-port.ts'
-import { expectDefaultNamespace } from '../../namespaces.ts'
+import { expectDefaultNamespace, stayInDefault } from '../../namespaces.ts'
 
 const identityFlags = {
   service: { kind: 'text', value: 'NAME', help: 'Service identity of the application in the mesh' },
@@ -89,9 +89,11 @@ export const grpcCertificates = agentCommand({
       write,
       copies: [],
     })
-    const watch = createMeshWatch({ handler: api.keepingDefault().handler, log })
+    const { api: inDefault, notServed } = stayInDefault(api)
+    const watch = createMeshWatch({ handler: inDefault.handler, log })
     const cancellation = new Cancellation()
     void cli.nextStop().then(() => cancellation.cancel())
+    notServed.addEventListener('abort', () => cancellation.cancel())
     let hasFiles = false
     let reported = ''
     while (!cancellation.cancelled) {
@@ -114,6 +116,7 @@ export const grpcCertificates = agentCommand({
         await pause(systemTimers, retryMs, cancellation)
       }
     }
+    notServed.throwIfAborted()
   },
 })
 

@@ -16,7 +16,8 @@ import type { CliEnvironment } from '../../environment.ts'
 import { checkFlags, proxyFlags, registrationOf, type ProxyFlags } from './proxy-flags.ts'
 import { keepRegistered } from './proxy-heartbeat.ts'
 import { sidecarFor } from './sidecar-for.ts'
-import { expectDefaultNamespace } from '../../namespaces.ts'
+import { aborted } from '../../lock/pause.ts'
+import { expectDefaultNamespace, stayInDefault } from '../../namespaces.ts'
 
 export const proxy = agentCommand({
   purpose: 'Runs a proxy that connects a service to the mesh, with mutual TLS and intentions for TCP.',
@@ -34,7 +35,7 @@ export const proxy = agentCommand({
   async run({ flags, args, api: asGiven, cli }) {
     if (args.length > 0) throw new CliError(`Too many arguments (expected 0, got ${args.length})`)
     await expectDefaultNamespace(asGiven, 'the service mesh')
-    const api = asGiven.keepingDefault()
+    const { api, notServed } = stayInDefault(asGiven)
     const { CONNECT_PROXY_ID, CONNECT_SIDECAR_FOR } = cli.environment
     const instance = flags['sidecar-for'] || CONNECT_SIDECAR_FOR
     const id = flags['proxy-id'] || CONNECT_PROXY_ID
@@ -57,7 +58,8 @@ export const proxy = agentCommand({
         ? running.started.then(() => keepRegistered(source, { api, log, cancellation: serving }))
         : undefined
     try {
-      await Promise.race([states, cli.nextStop()])
+      await Promise.race([states, cli.nextStop(), aborted(notServed)])
+      notServed.throwIfAborted()
       serving.cancel()
       log.info('draining open connections')
       const timeout = pause(systemTimers, flags['drain-timeout'] ?? 10_000, following)
