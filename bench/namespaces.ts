@@ -1,5 +1,5 @@
 /**
- * Measures what namespaces cost: requests inside one, requests without any beside a build that has none, and fifty empty ones.
+ * Measures what namespaces cost: requests inside one and at a listener, requests without any beside a build that has none, and fifty empty ones.
  *
  *     node scripts/run.mjs bench/namespaces.ts [--release=0.8.0 | --before=PROGRAM] [--starts=3] [--slices=28] [--warm-up-slices=12] [--idle=20]
  */
@@ -9,7 +9,7 @@ import { withClusters } from './clusters.ts'
 import { memoryOf } from './memory.ts'
 import { option, readWork, textOption } from './option.ts'
 import { processorTime } from './processor-time.ts'
-import { consulLike } from './products.ts'
+import { consulLike, type Product } from './products.ts'
 import { measureRequests } from './requests.ts'
 import { scenarios } from './scenarios.ts'
 
@@ -17,6 +17,17 @@ const program = ourBundle()
 const without = consulLike('no namespaces', program)
 const before = textOption('before', Object.values(chosenRelease())[0] ?? '')
 const earlier = before ? [consulLike('before', before)] : []
+const besideListener = consulLike('at a listener', program, [], ['dev'])
+// The listener takes the usual port, so the requests are the same.
+const listener: Product = {
+  ...besideListener,
+  adminPort: 8510,
+  args: (place) => [
+    ...besideListener.args(place),
+    '-http-port=8510',
+    `-hcl=namespace_listeners = [{ namespace = "dev", http = "${place.hosts[place.number - 1]}:8500" }]`,
+  ],
+}
 const idleMs = 1_000 * option('idle', 20)
 
 await measureRequests(
@@ -26,6 +37,7 @@ await measureRequests(
   [
     without,
     consulLike('inside one', program, ['-hcl=default_namespace = "dev"'], ['dev']),
+    listener,
     ...earlier,
     { ...without, name: 'control' },
   ],

@@ -1,5 +1,5 @@
 /** Each program runs twice on one host, with the same names. Only its setting from docs/namespaces.md differs. */
-import { cpSync, existsSync, readFileSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { credentials, makeGenericClientConstructor, Server, type sendUnaryData } from '@grpc/grpc-js'
 import {
@@ -18,8 +18,8 @@ import { becomes, create, send, web } from '../../e2e/namespaces/world.ts'
 import { shop, type ShopClient } from '../../sdk/shop.ts'
 import { AgentProcess, run } from '../../support/agent-process.ts'
 import { claimNet } from '../../support/loopback-net.ts'
-import { exclusively } from '../../support/port-lock.ts'
 import { Folder, need, Program } from '../program.ts'
+import { buildOrders } from './spring.ts'
 
 const net = await claimNet()
 const folder = new Folder()
@@ -61,24 +61,13 @@ afterAll(async () => {
 })
 
 test('Spring Cloud Consul registers, discovers and follows its configuration', { tags: 'full' }, async () => {
-  // Another test may be running the archive in the original folder.
-  const project = join(folder.path, 'spring')
-  for (const part of ['pom.xml', 'src'])
-    cpSync(join(import.meta.dirname, '../spring', part), join(project, part), { recursive: true })
-  await exclusively('the repository of Maven', () =>
-    build('mvn', ['--quiet', '--batch-mode', `--file=${project}`, 'package']),
-  )
+  const orders = await buildOrders(folder.path)
   const [dev] = await inBoth(async (namespace, host) => {
     await agent.put(`/ns/${namespace}/v1/kv/config/orders/greeting`, `hello ${namespace}`)
     const application = start('java', [
-      '-Xmx128m',
-      '-XX:TieredStopAtLevel=1',
-      '-jar',
-      join(project, 'target/orders-1.jar'),
+      ...orders,
       `--server.address=${host}`,
       `--spring.cloud.consul.host=${agent.host}`,
-      '--spring.cloud.consul.discovery.instance-id=orders',
-      '--spring.cloud.consul.discovery.query-passing=true',
       `--spring.cloud.consul.path=/ns/${namespace}`,
     ])
     await application.ready(() => fetch(`http://${host}:8080/health`), 300_000)
