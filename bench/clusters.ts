@@ -17,6 +17,8 @@ export interface BenchAgent {
   /** Base of its HTTP API. */
   readonly url: string
   readonly api: ApiClient
+  /** At the ordinary port, even if `api` uses a listener. */
+  readonly admin: ApiClient
   process: ChildProcess | undefined
 }
 
@@ -34,15 +36,22 @@ export class BenchCluster {
     this.clientGroup = 60_000 + net
     this.agents = Array.from({ length: 3 + clients }, (_, index) => {
       const host = `127.0.${net}.${index + 1}`
-      const url = `http://${host}:${product.port}`
-      return { host, url, api: new ApiClient({ address: url }), process: undefined }
+      const url = `http://${host}:${product.loadPort ?? product.port}`
+      const admin = new ApiClient({ address: `http://${host}:${product.port}` })
+      return {
+        host,
+        url,
+        admin,
+        api: product.loadPort ? new ApiClient({ address: url }) : admin,
+        process: undefined,
+      }
     })
     this.servers = this.agents.slice(0, 3)
   }
 
   async start(): Promise<void> {
     for (const agent of this.agents) this.startAgent(agent)
-    const { api } = await this.leader()
+    const { admin: api } = await this.leader()
     for (const Name of this.product.namespaces ?? []) {
       const create = async () =>
         (await api.request('PUT', '/v1/namespace', { body: JSON.stringify({ Name }) })).status === 200
@@ -73,7 +82,7 @@ export class BenchCluster {
     const untilMs = performance.now() + startWithinMs
     while (performance.now() < untilMs) {
       for (const server of this.servers.filter(({ process }) => process !== undefined)) {
-        if (await this.product.leads(server.api, server.host).catch(() => false)) return server
+        if (await this.product.leads(server.admin, server.host).catch(() => false)) return server
       }
       if (this.servers.every(({ process }) => process?.exitCode)) {
         const command = this.servers[0]?.process?.spawnargs.join(' ')

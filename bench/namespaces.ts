@@ -18,14 +18,12 @@ const without = consulLike('no namespaces', program)
 const before = textOption('before', Object.values(chosenRelease())[0] ?? '')
 const earlier = before ? [consulLike('before', before)] : []
 const besideListener = consulLike('at a listener', program, [], ['dev'])
-// The listener takes the usual port, so the requests are the same.
 const listener: Product = {
   ...besideListener,
-  adminPort: 8510,
+  loadPort: 8510,
   args: (place) => [
     ...besideListener.args(place),
-    '-http-port=8510',
-    `-hcl=namespace_listeners = [{ namespace = "dev", http = "${place.hosts[place.number - 1]}:8500" }]`,
+    `-hcl=namespace_listeners = [{ namespace = "dev", http = "${place.hosts[place.number - 1]}:8510" }]`,
   ],
 }
 const idleMs = 1_000 * option('idle', 20)

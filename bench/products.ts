@@ -18,6 +18,8 @@ export interface Product {
   readonly program: string
   /** Port of its HTTP API. */
   readonly port: number
+  /** That of a namespace listener, which then gets the measured requests. */
+  readonly loadPort?: number
   /** Created at the start. */
   readonly namespaces?: readonly string[]
   args(place: LocalNames): string[]
