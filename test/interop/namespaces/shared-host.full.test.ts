@@ -144,3 +144,30 @@ test('Patroni', async () => {
   expect(await valuesOf('service/db/leader')).toEqual(['dev', 'default'])
   expect(await server.get('/v1/kv/service/db/members/?keys')).toEqual(['service/db/members/default'])
 })
+
+test("Terraform's second plan is empty", async () => {
+  folder.write(
+    'main.tf',
+    'resource "consul_node" "mail" {\n name = "mail"\n address = "192.0.2.1"\n}\n' +
+      'resource "consul_service" "mail" {\n name = "mail"\n node = consul_node.mail.name\n namespace = "dev"\n}\n',
+  )
+  const plugins = join(import.meta.dirname, '../../../.peers/terraform-providers/plugins')
+  const variables = {
+    CHECKPOINT_DISABLE: '1',
+    CONSUL_HTTP_ADDR: `${agent.host}:${dev.port}`,
+    CONSUL_NAMESPACE: 'dev',
+  }
+  for (const args of [
+    ['init', `-plugin-dir=${plugins}`],
+    ['apply', '-auto-approve'],
+    ['plan', '-detailed-exitcode'],
+  ]) {
+    const { code, stdout, stderr } = await run(
+      [`-chdir=${folder.path}`, ...args],
+      variables,
+      need('terraform'),
+    )
+    expect(code, stdout + stderr).toBe(0)
+  }
+  expect(await server.get('/ns/dev/v1/catalog/service/mail')).toHaveLength(1)
+})
