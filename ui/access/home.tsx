@@ -4,6 +4,7 @@ import { useState } from 'preact/hooks'
 import type { Token } from '../api.d.ts'
 import { useLive, useOptional } from '../data/live.ts'
 import { request } from '../data/request.ts'
+import { isListener } from '../namespaces/port.ts'
 import { accessLink, parameter } from '../parts/addresses.ts'
 import { CopyButton } from '../parts/files.tsx'
 import { Heading } from '../parts/heading.tsx'
@@ -111,7 +112,7 @@ function KindSummary({ kind }: { kind: KindName }): ComponentChildren {
           ))}
         </ul>
       )}
-      {all && (
+      {all && !isListener.value && (
         <a class="button" href={accessLink(kind, 'new')}>
           {say(texts.new)}
         </a>

@@ -1,6 +1,7 @@
 /** All ACL records of one kind. */
 import type { ComponentChildren } from 'preact'
 import { useLive } from '../data/live.ts'
+import { isListener } from '../namespaces/port.ts'
 import { accessLink, viewLink } from '../parts/addresses.ts'
 import { SearchField } from '../parts/filters.tsx'
 import { Breadcrumbs, Heading } from '../parts/heading.tsx'
@@ -28,9 +29,11 @@ export function RecordList({ kind }: { kind: KindName }): ComponentChildren {
         }
       >
         <SearchField label={say(texts.search)} />
-        <a class="button" href={accessLink(kind, 'new')}>
-          {say(texts.new)}
-        </a>
+        {!isListener.value && (
+          <a class="button" href={accessLink(kind, 'new')}>
+            {say(texts.new)}
+          </a>
+        )}
       </Heading>
       {records && (
         <Listing

@@ -2,6 +2,7 @@
 import type { ComponentChildren } from 'preact'
 import { useLive } from '../data/live.ts'
 import { request } from '../data/request.ts'
+import { isListener } from '../namespaces/port.ts'
 import { accessLink, withParameters } from '../parts/addresses.ts'
 import { say } from '../parts/language.tsx'
 import { SelectField, TextField, type RecordForm } from './fields.tsx'
@@ -54,9 +55,11 @@ export function MethodRules({ method }: { method: string }): ComponentChildren {
         <h2>
           {say('bindingRules')} <small>{rules?.length}</small>
         </h2>
-        <a class="button" href={withParameters(accessLink('binding-rules', 'new'), { method })}>
-          {say('newBindingRule')}
-        </a>
+        {!isListener.value && (
+          <a class="button" href={withParameters(accessLink('binding-rules', 'new'), { method })}>
+            {say('newBindingRule')}
+          </a>
+        )}
       </header>
       {rules?.length === 0 && <p class="empty">{say('noBindingRules')}</p>}
       {rules && rules.length > 0 && (

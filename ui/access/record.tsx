@@ -3,6 +3,7 @@ import type { ComponentChildren } from 'preact'
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { send } from '../data/client.ts'
 import { useLive } from '../data/live.ts'
+import { isListener } from '../namespaces/port.ts'
 import { ActionOutlet, useActions, type Action, type Actions } from '../parts/actions.tsx'
 import { accessLink, parameter, viewLink } from '../parts/addresses.ts'
 import { DraftOffer } from '../parts/draft-notices.tsx'
@@ -67,7 +68,7 @@ export function RecordView({ kind, id }: { kind: KindName; id: string }): Compon
       />
       <Heading title={stored ? verbatim(titleOf(stored)) : title}>
         {stored && grantsEverything(stored) && <DangerLabel />}
-        {stored && !form.isBuiltIn && (
+        {stored && !form.isBuiltIn && !isListener.value && (
           <button class="destructive" onClick={() => actions.ask(deletionOf(kind, id, stored))}>
             {say('delete')}
           </button>
@@ -102,6 +103,7 @@ function SaveBar({ isNew, draft, actions }: SaveBarProps): ComponentChildren {
     draft.drop()
     actions.clear()
   }
+  if (isListener.value) return <p class="notice">{say('readOnlyAtListener')}</p>
   return (
     <span class={current ? 'actions save-bar' : 'actions'}>
       <button class="main">{say(current?.isCreating ? 'saving' : isNew ? 'create' : 'save')}</button>

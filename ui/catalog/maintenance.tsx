@@ -4,6 +4,7 @@ import type { Check, CatalogOverride } from '../api.d.ts'
 import { Outage, sendIn } from '../data/client.ts'
 import { request } from '../data/request.ts'
 import { shownScope, type Scope } from '../data/scope.ts'
+import { isListener } from '../namespaces/port.ts'
 import { HostLink, NodeReach } from '../namespaces/reach.tsx'
 import type { Action, Actions } from '../parts/actions.tsx'
 import { isInDefault, localCommand, otherDatacenter } from '../parts/addresses.ts'
@@ -32,6 +33,7 @@ export function MaintenanceButtons({
   // Only nodes with an agent have this check.
   const gossip = checks.find(({ CheckID }) => CheckID === 'serfHealth')
   const isAbandoned = !gossip || gossip.Status === 'critical'
+  const isRefused = isListener.value && !target.ServiceID && gossip !== undefined && isInDefault()
   const toggle = async (): Promise<void> => {
     if (!isOn) return actions.ask(start(target))
     const isHere = await isOwn(target)
@@ -40,7 +42,7 @@ export function MaintenanceButtons({
   return (
     <>
       <button onClick={() => void toggle()}>{say(isOn ? 'endMaintenance' : 'startMaintenance')}</button>
-      {isAbandoned && (
+      {isAbandoned && !isRefused && (
         <button class="destructive" onClick={() => actions.ask(removal(target, gossip !== undefined))}>
           {say(target.ServiceID ? 'deregister' : 'removeNode')}
         </button>
@@ -49,9 +51,9 @@ export function MaintenanceButtons({
   )
 }
 
-/** Only the agent that serves the page can be reached from here. */
-const isOwn = async ({ Node }: Target): Promise<boolean> =>
-  !otherDatacenter() && (await selfWhenKnown())?.Config.NodeName === Node
+/** Only the agent that serves the page can be reached from here, and a listener does not let its host be drained. */
+const isOwn = async ({ Node, ServiceID }: Target): Promise<boolean> =>
+  !(isListener.value && !ServiceID) && !otherDatacenter() && (await selfWhenKnown())?.Config.NodeName === Node
 
 /** Toggles the agent's own maintenance mode. */
 async function switchAtAgent(

@@ -5,6 +5,7 @@ import type { Check } from '../api.d.ts'
 import { useNamespaces } from '../data/namespaces.ts'
 import { facts } from '../history/names.tsx'
 import { Past } from '../history/past.tsx'
+import { onlyNamespace } from '../namespaces/port.ts'
 import { command, localCommand, otherDatacenter, serviceLink, viewLink } from '../parts/addresses.ts'
 import { classes } from '../parts/classes.ts'
 import { SearchField, searchWords } from '../parts/filters.tsx'
@@ -166,7 +167,7 @@ function InstanceHealth({ service }: { service: Listed }): ComponentChildren {
 
 /** The way to the first namespace. In the footer, arriving content would push it away with the focus. */
 function NamespacesLink(): ComponentChildren {
-  if (!useNamespaces().value?.length) return undefined
+  if (!useNamespaces().value?.length || onlyNamespace.value) return undefined
   return (
     <a class="to-namespaces" href={viewLink('namespaces')}>
       {say('namespaces')}

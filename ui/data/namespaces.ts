@@ -1,5 +1,6 @@
 /** The namespaces of the datacenter shown. */
 import type { Namespace, NamespaceSummary } from '../api.d.ts'
+import { onlyNamespace } from '../namespaces/port.ts'
 import { defaultNamespace, namespaceHeader } from '../namespaces/rules.ts'
 import { useLive, useOptional, type Live } from './live.ts'
 import { request } from './request.ts'
@@ -15,10 +16,11 @@ export const useNamespaces = (datacenter?: string): Live<Namespace[]> =>
     intervalMs,
   })
 
-/** `default` comes first. */
+/** Those that this port serves. `default` comes first. */
 export function namesIn({ value }: Live<Namespace[]>): readonly string[] {
   // A gateway may answer a path that it does not know with JSON of its own.
   const names = Array.isArray(value) ? value.map(({ Name }) => Name) : [defaultNamespace]
+  if (onlyNamespace.value) return names.filter((name) => name === onlyNamespace.value)
   return names.toSorted((a, b) => Number(b === defaultNamespace) - Number(a === defaultNamespace))
 }
 
@@ -37,12 +39,15 @@ export const useSummaries = (isNeeded: boolean, everyMs = intervalMs): Live<Name
 /** An empty `ns` lets the agent choose. Unlike `/v1/agent/self`, this needs no permission. */
 const homeProbe = request('GET /v1/agent/checks', { query: { ns: '', filter: 'CheckID == ""' } })
 
+const useHomeProbe = (): Live<unknown> =>
+  useLive(homeProbe, { isOptional: true, isLocal: true, intervalMs: 60_000 })
+
+/** Whether this port refuses requests that name no namespace. */
+export const useNeedsName = (): boolean =>
+  useHomeProbe().headers?.get('X-Proconsul-Error') === 'namespace.required'
+
 /** The agent's `default_namespace`, which may not exist. Undefined while the first request runs. */
 export function useHome(): string | undefined {
-  const { headers, isUnanswered } = useLive(homeProbe, {
-    isOptional: true,
-    isLocal: true,
-    intervalMs: 60_000,
-  })
+  const { headers, isUnanswered } = useHomeProbe()
   return headers || isUnanswered ? (headers?.get(namespaceHeader) ?? defaultNamespace) : undefined
 }

@@ -5,6 +5,7 @@ import type { NamespaceSummary } from '../api.d.ts'
 import { hasFailed, type Live } from '../data/live.ts'
 import { hasNamespaces, isProductionIn, useNamespaces, useSummaries } from '../data/namespaces.ts'
 import { facts } from '../history/names.tsx'
+import { onlyNamespace } from './port.ts'
 import { shownNamespace, viewLink } from '../parts/addresses.ts'
 import { list, say, sentence } from '../parts/language.tsx'
 import { useFirst } from '../parts/show-more.tsx'
@@ -27,7 +28,8 @@ export function useElsewhere(): Elsewhere {
   const [all, shown] = [useNamespaces(), shownNamespace()]
   const summaries = useSummaries(hasNamespaces(all))
   const others = useMemo(
-    () => (summaries.value ?? []).filter(({ Name }) => Name !== shown).sort(worstFirst),
+    () =>
+      (summaries.value ?? []).filter(({ Name }) => Name !== shown && !onlyNamespace.value).sort(worstFirst),
     [summaries.value, shown],
   )
   const here = { isProduction: isProductionIn(all, shown), hidden: hiddenIn(summaries, shown) }

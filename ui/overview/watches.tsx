@@ -5,6 +5,7 @@ import type { NotificationStatus } from '../api.d.ts'
 import { send } from '../data/client.ts'
 import { useOptional } from '../data/live.ts'
 import { request } from '../data/request.ts'
+import { isListener } from '../namespaces/port.ts'
 import { ActionOutlet, useActions, type Actions } from '../parts/actions.tsx'
 import { viewLink } from '../parts/addresses.ts'
 import { clusterNow } from '../parts/clock.ts'
@@ -82,7 +83,7 @@ function WatchRow({ watch, actions }: { watch: NotificationStatus; actions: Acti
           </span>
         </span>
         <span class="amount">
-          <button onClick={askToTry}>{say('sendTrial')}</button>
+          {!isListener.value && <button onClick={askToTry}>{say('sendTrial')}</button>}
         </span>
       </div>
     </li>

@@ -1,5 +1,6 @@
 /** The user's token. The browser stores it until the tab is closed. A new tab gets it from the open ones. */
 import { signal } from '@preact/signals'
+import { notePort } from '../namespaces/port.ts'
 import { defaultNamespace } from '../namespaces/rules.ts'
 import { reloadAt } from './focus.ts'
 
@@ -84,5 +85,6 @@ export async function ask(address: string, options: RequestInit = {}, token = se
   // The browser's cache ignores the token, and may answer a page that Back has loaded after a logout.
   const response = await fetch(address, { ...options, headers, cache: 'no-store' })
   if (response.headers.get('X-Proconsul-Error') === 'access.unknown-token') session.isDoubted = true
+  notePort(response.headers)
   return response
 }

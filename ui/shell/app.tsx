@@ -10,6 +10,9 @@ import { UnknownDatacenter, useIsDatacenterUnknown, useOwnDatacenterRedirect } f
 import { Header } from './header.tsx'
 import {
   MissingNamespace,
+  NamespaceChooser,
+  OnlyOneNamespace,
+  useGuard,
   RightsElsewhere,
   useIsNamespaceMissing,
   useNamespaceRedirect,
@@ -22,6 +25,7 @@ export function App(): ComponentChildren {
   const [section = ''] = path.split('/')
   const isUnknown = useIsDatacenterUnknown()
   const isMissing = useIsNamespaceMissing()
+  const guard = useGuard()
   // The search closes when another view opens.
   const [searchedIn, setSearchedIn] = useState<number>()
   const openSearch = (): void => setSearchedIn(visit.value.id)
@@ -35,12 +39,18 @@ export function App(): ComponentChildren {
       <Header section={section === 'entries' ? 'intentions' : section} onSearch={openSearch} />
       <Banner path={path} />
       <main id="main" key={id}>
-        <RightsElsewhere />
-        {section !== '' && <NoRightsHere />}
-        {!isUnknown && section !== '' && <Denial />}
-        <ErrorBoundary>
-          {isUnknown ? <UnknownDatacenter /> : isMissing ? <MissingNamespace /> : view}
-        </ErrorBoundary>
+        {guard === 'needs-name' && <NamespaceChooser />}
+        {guard === 'serves-another' && <OnlyOneNamespace />}
+        {!guard && (
+          <>
+            <RightsElsewhere />
+            {section !== '' && <NoRightsHere />}
+            {!isUnknown && section !== '' && <Denial />}
+            <ErrorBoundary>
+              {isUnknown ? <UnknownDatacenter /> : isMissing ? <MissingNamespace /> : view}
+            </ErrorBoundary>
+          </>
+        )}
       </main>
       <footer>{release && <small>Proconsul {release}</small>}</footer>
       {searchedIn === id && (

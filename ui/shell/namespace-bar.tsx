@@ -4,11 +4,13 @@ import { useLayoutEffect } from 'preact/hooks'
 import { hasNamespaces, isProductionIn, namesIn, recordIn, useNamespaces } from '../data/namespaces.ts'
 import { hueOf } from '../namespaces/colour.ts'
 import { ProductionBadge } from '../namespaces/label.tsx'
+import { onlyNamespace } from '../namespaces/port.ts'
 import { defaultNamespace } from '../namespaces/rules.ts'
 import { isInDefault, shownNamespace, viewLink } from '../parts/addresses.ts'
 import { classes } from '../parts/classes.ts'
 import { say, verbatim } from '../parts/language.tsx'
 import { isSharedView, navigate, openSection, usesNamespaces } from '../parts/navigation.ts'
+import { useGuard } from './namespaces.tsx'
 
 /** No namespace can have this name. */
 const allOption = '*'
@@ -26,11 +28,13 @@ function addressIn(name: string): string {
 export function NamespaceBar(): ComponentChildren {
   const [all, name] = [useNamespaces(), shownNamespace()]
   const hasHiddenOthers = all.isFiltered && namesIn(all).length > 0
-  const isUsed = hasNamespaces(all) || hasHiddenOthers || isProductionIn(all, defaultNamespace)
+  const guard = useGuard()
+  const isNamed = onlyNamespace.value !== undefined || isProductionIn(all, defaultNamespace)
+  const isUsed = !guard && (hasNamespaces(all) || hasHiddenOthers || isNamed)
   useLayoutEffect(() => {
     usesNamespaces.value = isUsed
   }, [isUsed])
-  if (!isUsed && isInDefault()) return undefined
+  if (guard || (!isUsed && isInDefault())) return undefined
   const record = isSharedView() ? undefined : recordIn(all, name)
   return (
     <div
@@ -57,7 +61,7 @@ function NamespaceSelect(): ComponentChildren {
         value={chosen}
         onChange={(event) => navigate(addressIn(event.currentTarget.value))}
       >
-        <option value={allOption}>{say('allNamespaces')}</option>
+        {!onlyNamespace.value && <option value={allOption}>{say('allNamespaces')}</option>}
         {[...new Set([...namesIn(all), shownNamespace()])].map((name) => (
           <option key={name} value={name} translate={false}>
             {isProductionIn(all, name) ? say('nameOfProduction', { name }) : name}

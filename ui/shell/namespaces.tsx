@@ -2,9 +2,11 @@
 import type { ComponentChildren } from 'preact'
 import { useLayoutEffect } from 'preact/hooks'
 import { lostAt } from '../data/connection.ts'
-import { namesIn, useHome, useNamespaces } from '../data/namespaces.ts'
+import { namesIn, useHome, useNeedsName, useNamespaces } from '../data/namespaces.ts'
 import { links } from '../history/names.tsx'
 import { namespaceToName } from '../namespaces/choice.ts'
+import { NamespaceLabel } from '../namespaces/label.tsx'
+import { onlyNamespace } from '../namespaces/port.ts'
 import { defaultNamespace } from '../namespaces/rules.ts'
 import {
   isInDefault,
@@ -15,7 +17,7 @@ import {
   withParameter,
 } from '../parts/addresses.ts'
 import { Heading } from '../parts/heading.tsx'
-import { say, sentence, verbatim } from '../parts/language.tsx'
+import { say, sentence } from '../parts/language.tsx'
 import { isSharedView, openSection, openView, useTitle, visit } from '../parts/navigation.ts'
 import { LoginLink, mayOmit } from '../parts/visibility.tsx'
 
@@ -23,12 +25,15 @@ import { LoginLink, mayOmit } from '../parts/visibility.tsx'
 export function useNamespaceRedirect(): void {
   const [all, home, { id, path }] = [useNamespaces(), useHome(), visit.value]
   const isStartPage = path === '' && !visit.value.url.includes('?')
+  const needsName = useNeedsName()
   const name =
     namedNamespace() === '' &&
+    !needsName &&
     all.isLoaded &&
     home !== undefined &&
     openSection() !== 'oidc' &&
-    namespaceToName({ isStartPage, names: namesIn(all), home, isFiltered: all.isFiltered })
+    (onlyNamespace.value ??
+      namespaceToName({ isStartPage, names: namesIn(all), home, isFiltered: all.isFiltered }))
   useLayoutEffect(() => {
     if (!name) return
     setParameter('ns', name)
@@ -52,17 +57,58 @@ export function MissingNamespace(): ComponentChildren {
   return (
     <>
       <Heading title={sentence(title, { name })}>{mayOmit(all) && <LoginLink class="button" />}</Heading>
-      {namesIn(all).length > 0 && (
-        <ul class="rows">
-          {namesIn(all).map((each) => (
-            <li key={each}>
-              <a class="row plain" href={viewLink('', each)}>
-                {verbatim(each)}
-              </a>
-            </li>
-          ))}
-        </ul>
-      )}
+      <NamespaceLinks linkTo={(each) => viewLink('', each)} />
+    </>
+  )
+}
+
+function NamespaceLinks({ linkTo }: { linkTo: (name: string) => string }): ComponentChildren {
+  const names = namesIn(useNamespaces())
+  if (names.length === 0) return undefined
+  return (
+    <ul class="rows">
+      {names.map((name) => (
+        <li key={name}>
+          <a class="row plain" href={linkTo(name)}>
+            <NamespaceLabel name={name} />
+          </a>
+        </li>
+      ))}
+    </ul>
+  )
+}
+
+/** Why the port's guard keeps the open view from being shown, if it does. */
+export function useGuard(): 'needs-name' | 'serves-another' | undefined {
+  const [needsName, only] = [useNeedsName(), onlyNamespace.value]
+  if (only && openSection() === 'namespaces') return 'serves-another'
+  if (isSharedView()) return undefined
+  if (needsName && namedNamespace() === '') return 'needs-name'
+  return only && only !== shownNamespace() ? 'serves-another' : undefined
+}
+
+/** A bookmark without a namespace must not open production. */
+export function NamespaceChooser(): ComponentChildren {
+  useTitle(say('chooseNamespace'))
+  return (
+    <>
+      <Heading title={say('chooseNamespace')}>
+        {mayOmit(useNamespaces()) && <LoginLink class="button" />}
+      </Heading>
+      <NamespaceLinks linkTo={(name) => withParameter('ns', name)} />
+    </>
+  )
+}
+
+export function OnlyOneNamespace(): ComponentChildren {
+  const name = onlyNamespace.value ?? ''
+  useTitle(say('servesOnly', { name }))
+  // The address is about to get this namespace.
+  if (namedNamespace() === '') return undefined
+  return (
+    <>
+      <Heading title={sentence('servesOnly', { name })} />
+      <NamespaceLinks linkTo={(each) => viewLink('', each)} />
     </>
   )
 }
@@ -70,7 +116,8 @@ export function MissingNamespace(): ComponentChildren {
 /** An older link leads to `default`, where a team's token finds only empty lists. */
 export function RightsElsewhere(): ComponentChildren {
   const names = namesIn(useNamespaces())
-  if (!isInDefault() || names.length === 0 || names.includes(defaultNamespace)) return undefined
+  if (!isInDefault() || onlyNamespace.value || names.length === 0 || names.includes(defaultNamespace))
+    return undefined
   return (
     <p class="notice warning no-rights">
       {sentence('rightsElsewhere', { names: links(names, (name) => viewLink('', name)) })}

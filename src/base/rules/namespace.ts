@@ -79,3 +79,6 @@ export const onlyNamespaceOf = ({ kind, namespace, isTrial }: PortRule): string 
 
 /** On every answer of the API at such a port. */
 export const onlyNamespaceHeader = 'X-Proconsul-Only-Namespace'
+
+/** On a listener's answers from shared endpoints, so that the web UI can hide the writes that it would refuse. */
+export const listenerHeader = 'X-Proconsul-Listener'

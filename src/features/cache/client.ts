@@ -59,13 +59,8 @@ export async function openCache(agent: AgentBasics, ports: CachePorts): Promise<
   const secret = (): string => tokens?.get('dns') ?? ''
   const secrets = (): readonly string[] => [tokens?.get('default') ?? '', secret()]
   for (const each of secrets()) cache.unlock(each)
-  const isAgentDefault = (inside?.namespace ?? defaultNamespace) === config.defaultNamespace
-  const pins = new Pins({
-    cache,
-    clock,
-    patterns: () => (isAgentDefault ? settings().services : []),
-    secrets,
-  })
+  const hasPins = (inside?.namespace ?? defaultNamespace) === config.defaultNamespace
+  const pins = new Pins({ cache, clock, patterns: () => (hasPins ? settings().services : []), secrets })
   pins.update()
   const ownSecrets = (): readonly string[] => [tokens?.get('agent') ?? '', secret()]
   const ownNode = new OwnNode({

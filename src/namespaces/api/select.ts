@@ -9,6 +9,7 @@
 import { RegistryError } from '../../base/failure.ts'
 import {
   defaultNamespace,
+  listenerHeader,
   onlyNamespaceHeader,
   onlyNamespaceOf,
   openPort,
@@ -50,18 +51,15 @@ export function selectNamespace(parts: SelectionParts, inDefault: ClassifiedHand
     const rule = request.listener ?? (request.isForProgram ? unguarded : parts.rule)
     if (rule.kind === 'open' && rule.namespace === defaultNamespace && !mayNameNamespace(request))
       return inDefault(request)
-    const answered = (isSharedRoute(request.route) ? handleShared : handleSelected)(
-      parts,
-      rule,
-      inDefault,
-      request,
-    )
+    const isShared = isSharedRoute(request.route)
+    const answered = (isShared ? handleShared : handleSelected)(parts, rule, inDefault, request)
     const only = onlyNamespaceOf(rule)
     if (only === undefined) return answered
-    return answered.then((reply) => ({
-      ...reply,
-      headers: { ...reply.headers, [onlyNamespaceHeader]: only },
-    }))
+    return answered.then((reply) => {
+      const headers: Record<string, string> = { ...reply.headers, [onlyNamespaceHeader]: only }
+      if (isShared && request.listener) headers[listenerHeader] = 'true'
+      return { ...reply, headers }
+    })
   }
 }
 

@@ -58,9 +58,11 @@ export function openSources<Content>(
     // the agent would never finish its shutdown.
     if (isStopped) return undefined
     const own = partsOf(content)
-    const handler: ApiHandler = (request) =>
-      own.handler(request).then((reply) => (isRefused(reply) ? absent : reply))
-    const source = openSource({ ...scope.tools, ...own, handler }, config, forget)
+    const source = openSource(
+      { ...scope.tools, ...own, handler: refusalsAsAbsent(own.handler) },
+      config,
+      forget,
+    )
     others.set(content, source)
     scope.shutdown.push(
       () => source.stop(),
@@ -102,6 +104,11 @@ const absent = replyOf(failure('api.not-found', { reason: 'the namespace has no 
 
 /** A name of the mesh, or a server without namespaces. */
 const isRefused = (reply: ApiReply): boolean => codeOf(reply) === 'namespace.unsupported'
+
+const refusalsAsAbsent =
+  (handler: ApiHandler): ApiHandler =>
+  (request) =>
+    handler(request).then((reply) => (isRefused(reply) ? absent : reply))
 
 /** For paths with a prefix. In this datacenter it opens the view, whose cache then answers even without servers. */
 function askAnyNamespace<Content>({ views, uncached }: Parts<Content>): ApiHandler {

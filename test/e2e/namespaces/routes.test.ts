@@ -194,7 +194,7 @@ test.each(guarded)('%s refuses only the shared writes that the manual lists', as
         : route.isWrite && !forPrograms.test(route.pattern)
     // These would stop or drain the agent, or dial a name. The unit test of the guard has them.
     if (!isRefused && /agent\/(leave|join|maintenance)/.test(route.pattern)) continue
-    expect(/^namespace\./.test((await call(route, undefined, port)).code ?? ''), nameOf(route)).toBe(
+    expect(((await call(route, undefined, port)).code ?? '').startsWith('namespace.'), nameOf(route)).toBe(
       isRefused,
     )
   }
