@@ -11,6 +11,7 @@ import { warningsHeaders } from '../../base/warnings-header.ts'
 import type { PoolMember } from '../../gossip/index.ts'
 import type { Namespaces } from '../../ports/namespaces.ts'
 import type { ApiReply } from '../../ports/request.ts'
+import { observerHeader } from '../../ports/route.ts'
 import type { Receipt } from '../../ports/stamp.ts'
 import type { Query } from '../../state/index.ts'
 import {
@@ -61,10 +62,13 @@ async function waitFor(
 /** Undefined if the caller may not see it. The usage counts records that a right inside it may not cover. */
 function shown(
   { namespaces }: NamespaceContext,
-  { rights }: Call,
+  { rights, request }: Call,
   record: NamespaceRecord,
 ): NamespaceJson | undefined {
-  if (rights.allows('operator', 'read')) return namespaceJson(record, namespaces.usageOf(record.name))
+  // Every page polls the list. Trial mode would count that as a use, and suggest `operator:read` for everybody.
+  const isPollOnTrial = rights.authorizer?.isTrial === true && observerHeader in request.headers
+  if (isPollOnTrial || rights.allows('operator', 'read'))
+    return namespaceJson(record, namespaces.usageOf(record.name))
   return rights.hasRightIn(record.name) ? namespaceJson(record) : undefined
 }
 

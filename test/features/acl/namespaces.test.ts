@@ -152,3 +152,12 @@ test('trial mode does not record the summary that commands and pages read in the
   const { json: summary } = await aclWorld({ usage }, usage).ask('GET /v1/internal/ui/namespaces', '', '')
   expect([summary, usage.take()]).toMatchObject([[{ Name: 'default', OpenAlerts: 0 }], []])
 })
+
+test.each([
+  [{ 'x-proconsul-observer': 'true' }, 0],
+  [{}, 1],
+])("trial mode records a list of namespaces only if it is no page's poll: %j", async (headers, count) => {
+  const usage = new Usage(() => {})
+  await aclWorld({ usage }, usage).ask('GET /v1/namespaces', '', '', { headers })
+  expect(usage.take()).toHaveLength(count)
+})
