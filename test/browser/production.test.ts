@@ -155,3 +155,17 @@ test('with 2,000 keys in four namespaces, the table draws a part, searches all, 
   await page.getByLabel('Add a namespace').selectOption('beta')
   await page.getByRole('columnheader', { name: 'beta' }).waitFor()
 })
+
+test('saving a policy shows that its block grants nothing, until it is corrected', async () => {
+  const rulesFor = (name: string) =>
+    page.getByLabel('Rules').fill(`namespace "${name}" { key_prefix "" { policy = "read" } }`)
+  const warning = page.locator('.notice.warning', { hasText: 'Dev' })
+  await open('access/policies/new?ns=default')
+  await page.getByLabel('Name', { exact: true }).fill('team')
+  await rulesFor('Dev')
+  await button('Create').click()
+  await warning.waitFor()
+  await rulesFor('dev')
+  await button('Save').click()
+  await warning.waitFor({ state: 'detached' })
+})

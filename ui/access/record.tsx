@@ -19,6 +19,7 @@ import { methodBody } from './method-config.ts'
 import { RecordFacts } from './record-facts.tsx'
 import { DangerLabel, RightChanges, saveLabelOf } from './right-changes.tsx'
 import { grantsEverything, rightChangesOf, serviceIdentitiesOf } from './rights.ts'
+import { saveRecord, SaveWarnings } from './save-warnings.tsx'
 
 const fieldsByKind = {
   tokens: TokenFields,
@@ -75,6 +76,7 @@ export function RecordView({ kind, id }: { kind: KindName; id: string }): Compon
         )}
       </Heading>
       <ActionOutlet actions={actions} />
+      {stored && <SaveWarnings record={stored} />}
       <DraftOffer draft={draft} />
       {stored && !isDenied && <RecordFacts record={stored} />}
       {isMissing && <p class="empty">{say(texts.missing)}</p>}
@@ -174,7 +176,7 @@ function useRecordEditor(kind: KindName, id: string, actions: Actions): RecordEd
     requireUnchanged()
     const sent = draft.get()
     // The path names a stored method, perhaps in another case.
-    const saved = await send(
+    const saved = await saveRecord(
       kinds[kind].update(id, jsonOf(kind, kind === 'auth-methods' ? { ...record, Name: '' } : record)),
     )
     setWritten(saved)
@@ -226,7 +228,7 @@ async function create(kind: KindName, record: EditedRecord): Promise<void> {
     const name = methods.find(({ Name }) => Name?.toLowerCase() === record.Name?.toLowerCase())?.Name
     if (name) throw new Error(say('methodExists', { name }))
   }
-  const saved = await send(kinds[kind].create(jsonOf(kind, record)))
+  const saved = await saveRecord(kinds[kind].create(jsonOf(kind, record)))
   if (visit.value === opened) navigate(accessLink(kind, kinds[kind].idOf(saved)))
 }
 

@@ -83,3 +83,13 @@ export async function send<T>(
 
 /** For an action with several requests. The user may switch to another namespace between two of them. */
 export const sendIn = <T>(scope: Scope, sent: ApiRequest<T>): Promise<T> => send(sent, undefined, scope)
+
+/** For a write that may succeed with warnings. They are in English. */
+export async function sendWarned<T>(sent: ApiRequest<T>): Promise<{ saved: T; warnings: readonly string[] }> {
+  let warnings: readonly string[] = []
+  const saved = await send(
+    sent,
+    (headers) => (warnings = JSON.parse(headers.get('X-Proconsul-Warnings') ?? '[]')),
+  )
+  return { saved, warnings }
+}

@@ -1,7 +1,7 @@
 /** Creates, changes and deletes a namespace. */
 import type { ComponentChildren } from 'preact'
 import type { Namespace, NamespaceUsage } from '../api.d.ts'
-import { send } from '../data/client.ts'
+import { send, sendWarned } from '../data/client.ts'
 import { request, type ApiRequest } from '../data/request.ts'
 import type { Action } from '../parts/actions.tsx'
 import { setParameter, shownNamespace } from '../parts/addresses.ts'
@@ -18,9 +18,7 @@ export interface Saved {
 type OnSaved = (saved: Saved) => void
 
 async function warningsOf(write: ApiRequest<Namespace>): Promise<readonly string[]> {
-  let warnings: readonly string[] = []
-  await send(write, (headers) => (warnings = JSON.parse(headers.get('X-Proconsul-Warnings') ?? '[]')))
-  return warnings
+  return (await sendWarned(write)).warnings
 }
 
 const bytesOf = (typed: string): number => Math.round(Number(typed) * MiB)
