@@ -71,6 +71,7 @@ servers:
   # `required`: never two on a node. `preferred`: for clusters with fewer nodes than servers.
   antiAffinity: required
   # `config` has any settings of an agent, and wins over those of the chart. $(NAME) stands for a variable of the container.
+  # The Services get the ports of its `namespace_listeners`, such as [{ namespace: dev, http: "$(POD_IP):8510" }].
   config: {}
   resources:
     requests: { cpu: 100m, memory: 256Mi }

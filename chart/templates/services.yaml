@@ -14,6 +14,8 @@ spec:
     {{- if $tls }}
     - { name: https, port: 8501 }
     {{- end }}
+    {{- include "proconsul.listenerPorts" (list . "http") }}
+    {{- include "proconsul.listenerPorts" (list . "https") }}
 ---
 apiVersion: v1
 kind: Service
@@ -29,6 +31,7 @@ spec:
   ports:
     - { name: dns, port: 53, targetPort: 8600, protocol: UDP }
     - { name: dns-tcp, port: 53, targetPort: 8600, protocol: TCP }
+    {{- include "proconsul.listenerPorts" (list . "dns") }}
 
 {{- if not .Values.outside.servers }}
 ---

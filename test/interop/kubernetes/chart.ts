@@ -79,6 +79,13 @@ const production = {
   servers: pods,
   clients: { ...pods, enabled: true },
 }
+const guard = {
+  strict_namespaces: true,
+  namespace_listeners: [
+    { namespace: 'dev', http: '$(POD_IP):8510', dns: '$(POD_IP):8610' },
+    { namespace: 'prod', http: '127.0.0.1:8520', https: '$(POD_IP):8521' },
+  ],
+}
 
 /** Defines tests in the caller's `describe`. */
 export function testChart(apiServer: () => ApiServer): void {
@@ -173,6 +180,7 @@ export function testChart(apiServer: () => ApiServer): void {
     ['the fewest values', least],
     ['all parts', most],
     ['the values for production', production],
+    ['the namespace guard', { ...least, secrets: { serverTls: 'tls' }, servers: { config: guard } }],
     ['servers outside', { ...most, logins: false, podNetworks: [], outside: { servers: ['10.0.0.4'] } }],
   ])(
     'with %s, agents accept their settings, and "restricted" all pods but those on nodes',
@@ -220,6 +228,17 @@ export function testChart(apiServer: () => ApiServer): void {
     expect(named('Service')).toMatchObject({
       metadata: { annotations: { internal: 'true' } },
       spec: { type: 'LoadBalancer' },
+    })
+  })
+
+  test.each([
+    { ...least, servers: { config: guard } },
+    { image, outside: { servers: ['10.0.0.4'], config: guard } },
+  ])('the Services have the ports of the namespace listeners that other pods can reach (%#)', (values) => {
+    const [api, dns] = render(values).filter(({ kind }) => kind === 'Service')
+    expect(api?.spec).toMatchObject({ ports: [{ port: 8500 }, { port: 8510 }, { port: 8521 }] })
+    expect(dns?.spec).toMatchObject({
+      ports: [{ port: 53 }, { port: 53 }, { port: 8610 }, { port: 8610, protocol: 'UDP' }],
     })
   })
 
