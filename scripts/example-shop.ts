@@ -7,7 +7,6 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { ApiClient } from '../src/api/client/client.ts'
-import { withNamespacePrefix } from '../src/base/rules/namespace.ts'
 import type { Command } from './example-languages.ts'
 import { freePorts, host } from './example-ports.ts'
 import {
@@ -66,20 +65,29 @@ async function runInstance(api: ApiClient, id: string, settings: Set<number>): P
   }
 }
 
-export async function startAgent(): Promise<void> {
+/** With `namespaces`, each gets a listener, and the ordinary port refuses requests that name none. */
+export async function startAgent<Name extends string = never>(
+  ...namespaces: readonly Name[]
+): Promise<Record<Name, number>> {
   console.log('Starting an agent …\n')
   folder = mkdtempSync(join(tmpdir(), 'proconsul-config-'))
   mkdirSync(join(folder, 'shop'))
-  const { http, server, gossip } = await freePorts('http', 'server', 'gossip')
-  const ports = `http = ${http}, server = ${server}, serf_lan = ${gossip}, serf_wan = -1, dns = -1, grpc = -1, grpc_tls = -1`
-  address = `${host}:${http}`
-  start(['agent', '-dev', `-bind=${host}`, `-hcl=ports { ${ports} }`])
-  await untilHealthy(new ApiClient({ address }), 'consul', 1)
+  const free = await freePorts('http', 'server', 'gossip', ...namespaces)
+  const ports = `http = ${free.http}, server = ${free.server}, serf_lan = ${free.gossip}, serf_wan = -1, dns = -1, grpc = -1, grpc_tls = -1`
+  const listeners = namespaces
+    .map((name) => `  { namespace = "${name}", http = "${host}:${free[name]}" },\n`)
+    .join('')
+  const guard = listeners && `namespace_listeners = [\n${listeners}]\nstrict_namespaces = true\n`
+  if (guard) console.log(guard)
+  address = `${host}:${free.http}`
+  start(['agent', '-dev', `-bind=${host}`, `-hcl=${guard}ports { ${ports} }`])
+  await untilHealthy(new ApiClient({ address: `http://${address}/ns/default` }), 'consul', 1)
+  return free
 }
 
-/** The instances know nothing of namespaces. Only their address differs. */
-export async function startShop(namespace?: string): Promise<Shop> {
-  const api = new ApiClient({ address: `http://${address}${withNamespacePrefix(namespace, '')}` })
+/** The instances know nothing of namespaces. Only their port differs. */
+export async function startShop(port?: number): Promise<Shop> {
+  const api = new ApiClient({ address: port ? `${host}:${port}` : address })
   const settings = new Set<number>()
   for (const id of instances)
     runInstance(api, id, settings).catch((error: Error) => ending ?? console.error(`${id}: ${error.message}`))

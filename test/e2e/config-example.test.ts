@@ -9,7 +9,7 @@ test.each([
   ['config', /Verified shop[^]+fewer than 3 healthy instances for 2s\.\nRolled back[^]+healthy again/],
   [
     'environments',
-    /Rolled back[^]+dev have seen the values 10, 0, 20\.\n.*prod have seen the values 10, 20\./,
+    /strict_namespaces refuses them[^]+Rolled back[^]+This port needs a namespace[^]+dev have seen the values 10, 0, 20\.\n.*prod have seen the values 10, 20\./,
   ],
 ])(
   'in the example %s, a harmless change stays, a bad one is rolled back, and nothing is left',
