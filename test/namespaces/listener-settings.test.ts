@@ -2,7 +2,11 @@ import { expect, test } from 'vitest'
 import { debugConfigOf } from '../../src/agent/debug-config.ts'
 import { banner } from '../../src/cli/agent/banner.ts'
 import { dangersOf } from '../../src/config/exposure.ts'
+import { loadConfig } from '../../src/config/load.ts'
+import { schema } from '../../src/features/features.ts'
+import { directoryOf } from '../cli/kv/world.ts'
 import { configOf } from '../features/docker/world.ts'
+import { OpensslAuthority } from '../support/openssl.ts'
 
 const listener = (fields: string) => `namespace_listeners = [{ ${fields} }]\n`
 const ofDev = (fields: string) => listener(`namespace = "dev", ${fields}`)
@@ -47,4 +51,17 @@ test('a listener appears wherever the agent describes its ports', () => {
     NamespaceListeners: [{ Addr: '0.0.0.0:8510' }, { Protocol: 'dns' }],
   })
   expect(config.dns.recursors).toEqual([])
+})
+
+test.each([
+  ['https', true],
+  ['http', false],
+])("an %s listener makes HTTPS use auto_encrypt's certificate: %s", (protocol, forHttps) => {
+  const { file } = new OpensslAuthority(directoryOf({}))
+  const hcl = `${ofDev(`${protocol} = "127.0.0.1:8511"`)}auto_encrypt { tls = true } tls { defaults { ca_file = "${file}" } }`
+  const flags = ['-bind=127.0.0.1', '-data-dir=unused', `-hcl=${hcl}`]
+  const { config, problems, warnings } = loadConfig(flags, { name: 'n1', addresses: [] }, schema)
+  expect(problems).toEqual([])
+  expect(config?.tls.autoEncrypt).toMatchObject({ forHttps })
+  expect(warnings.join()).not.toContain('there is no certificate')
 })

@@ -2,17 +2,19 @@
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import { startListener, type Listener } from '../../../src/api/index.ts'
 import { AgentApi } from '../../../src/cli/agent-api.ts'
 import { longRequest } from '../../../src/cli/migrate/long-request.ts'
 import { failure } from '../../../src/base/failure.ts'
+import { fixedPort } from '../../../src/base/rules/namespace.ts'
+import { selectNamespace } from '../../../src/namespaces/api/select.ts'
 import { type ApiHandler, type ApiReply, replyOf } from '../../../src/ports/request.ts'
 import { registryWorld, type RegistryWorld } from '../../support/api-world.ts'
 import { eventually } from '../../support/eventually.ts'
 import type { LocalRegistry } from '../../support/local-registry.ts'
 import { type Outcome, runWith } from '../fake-environment.ts'
-import { routes } from '../../support/routes.ts'
+import { classify, routes } from '../../support/routes.ts'
 
 const json = (value: unknown): ApiReply => ({
   status: 200,
@@ -118,6 +120,22 @@ test('a key that changes is copied again, until Consul has no leader any more', 
   const { code, stdout } = await moved
   expect(stdout).toContain('The new cluster is ready. It has everything that Consul had: 1 key.')
   expect([code, valueOf(ours, 'a')]).toEqual([0, '3'])
+})
+
+test.each([
+  ['a naming port', { kind: 'naming', namespace: 'default', isTrial: false }, {}, 0],
+  ['a fixed port', fixedPort('dev'), {}, 0],
+  ['a listener', fixedPort('dev'), { listener: fixedPort('dev') }, 1],
+] as const)('copies pass the guard, but end at once at a listener: %s', async (_, rule, port, refusals) => {
+  const moved = migrate()
+  await eventually('the first copy', () => valueOf(ours, 'a') === '1')
+  const onRefusal = vi.fn<() => void>()
+  const parts = { rule, onRefusal, handle: () => expect.unreachable(), mayExist: async () => true }
+  ours.intercept = (answer) => (request) => selectNamespace(parts, answer)(classify({ ...request, ...port }))
+  set(consul, 'a', '2')
+  consulLeads = false
+  expect([(await moved).code, valueOf(ours, 'a')]).toEqual(refusals ? [1, '1'] : [0, '2'])
+  expect(onRefusal).toHaveBeenCalledTimes(refusals)
 })
 
 test('a copy that arrived although its answer was lost is not mistaken for the data of somebody else', async () => {
