@@ -379,7 +379,7 @@ export const conditionTable = {
     "Fix the cause in the message, such as a service's protocol, or delete the route",
   ),
   'grpc-channel-refused': action(
-    'In the last five minutes, a program has used `xds:///` [on a host outside the namespace `default`](mesh/grpc.md#hosts-in-a-namespace). Its calls fail',
+    'In the last five minutes, a program has used `xds:///` [on a host outside the namespace `default`](mesh/grpc.md#hosts-in-a-namespace), or on one that needs a namespace. Its calls fail',
     'Use DNS, or write its bootstrap file with `connect grpc-bootstrap -namespace=default` if it should call `default`',
   ),
   'proxy-rejected': action(
