@@ -72,7 +72,7 @@ export async function startAgent<Name extends string = never>(
   console.log('Starting an agent …\n')
   folder = mkdtempSync(join(tmpdir(), 'proconsul-config-'))
   mkdirSync(join(folder, 'shop'))
-  const free = await freePorts('http', 'server', 'gossip', ...namespaces)
+  const free = await freePorts<Name | 'http' | 'server' | 'gossip'>('http', 'server', 'gossip', ...namespaces)
   const ports = `http = ${free.http}, server = ${free.server}, serf_lan = ${free.gossip}, serf_wan = -1, dns = -1, grpc = -1, grpc_tls = -1`
   const listeners = namespaces
     .map((name) => `  { namespace = "${name}", http = "${host}:${free[name]}" },\n`)
