@@ -30,11 +30,7 @@ export function openDocker(
   let agentNetworks: readonly Network[] = []
   let reconcilers: Reconcilers | undefined
   let condition: Condition | undefined
-  const site = (): Site => {
-    const { nodeName, advertiseHost } = config
-    const settings = { ...settingsOf(config, dockerSettings), nodeName, advertiseHost }
-    return { ...siteOf(settings, agentNetworks), portRule: agent.config.portRule }
-  }
+  const site = (): Site => ({ ...configuredSite(config, agentNetworks), portRule: agent.config.portRule })
 
   function start({ locals, tokens }: Pick<AgentPorts, 'locals' | 'tokens'>): Stop {
     const token = (): string =>
@@ -89,6 +85,11 @@ export function openDocker(
   }
 
   return { start, reconfigure }
+}
+
+function configuredSite(config: AgentConfig, agentNetworks: readonly Network[]): Site {
+  const { nodeName, advertiseHost } = config
+  return siteOf({ ...settingsOf(config, dockerSettings), nodeName, advertiseHost }, agentNetworks)
 }
 
 function noteBoot({ config, tools }: AgentBasics, namespace: string, local: LocalAgent, token: string): void {
