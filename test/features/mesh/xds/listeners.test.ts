@@ -45,6 +45,7 @@ async function open(config: AgentConfig) {
   const agent = {
     config,
     tools: { clock: new ManualClock(), log, metrics: silentMetrics },
+    conditions: { add: () => {} },
   } as unknown as AgentBasics
   const certificates = new Certificates(tlsOf(config), { ...agent.tools, wallNowMs: Date.now })
   const { grpc } = certificates
