@@ -31,6 +31,8 @@ describe('defaults', () => {
         nodeMeta: { 'consul-network-segment': '', 'consul-version': '1.22.0' },
         datacenter: 'dc1',
         defaultNamespace: 'default',
+        portRule: { kind: 'open', namespace: 'default', isTrial: false },
+        namespaceListeners: [],
         primaryDatacenter: 'dc1',
         acl: {
           enabled: false,

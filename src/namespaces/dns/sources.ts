@@ -35,10 +35,8 @@ export function openSources<Content>(
   let recheckAtMs = 0
   let isStopped = false
   const others = new Map<Content, Source>()
-  const remote = new RemoteDirectory(
-    { ...base, metrics: silentMetrics, handler: askAnyNamespace(parts) },
-    config,
-  )
+  const handler = askAnyNamespace(parts)
+  const remote = new RemoteDirectory({ ...base, metrics: silentMetrics, handler }, config)
   const forget = (): void => {
     remote.forget()
     forgetAnswers()
@@ -58,11 +56,8 @@ export function openSources<Content>(
     // the agent would never finish its shutdown.
     if (isStopped) return undefined
     const own = partsOf(content)
-    const source = openSource(
-      { ...scope.tools, ...own, handler: refusalsAsAbsent(own.handler) },
-      config,
-      forget,
-    )
+    const ask = refusalsAsAbsent(own.handler)
+    const source = openSource({ ...scope.tools, ...own, handler: ask }, config, forget)
     others.set(content, source)
     scope.shutdown.push(
       () => source.stop(),
