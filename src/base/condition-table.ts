@@ -43,7 +43,7 @@ export const conditionTable = {
   ),
   'token-refused': action(
     'A token that the agent uses to watch data, such as `acl.tokens.dns`, does not exist or is rejected',
-    'Give the agent a valid token',
+    'Give the agent a valid token. If the message names a proxy, register it again with one',
   ),
   'copy-outdated': action(
     'No server has recently confirmed a local copy of remote data, such as the data for DNS or the mesh',
@@ -84,6 +84,10 @@ export const conditionTable = {
   'connections-refused': action(
     'The agent is running out of file descriptors. It refuses new connections and keeps [a reserve](limits.md#file-descriptors) for Raft',
     'Raise `LimitNOFILE`, or find the client with too many connections',
+  ),
+  'client-limit-reached': action(
+    'In the last five minutes, an address has exceeded [its limit of HTTP connections](limits.md#connections-from-one-address). All programs at that address get 429 on new connections, even for heartbeats',
+    'Raise `limits.http_max_conns_per_client` and reload, or find the program that holds the connections',
   ),
   'files-stalled': action(
     'The disk has stalled. The agent saves its registrations when the disk recovers',

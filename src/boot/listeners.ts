@@ -1,8 +1,10 @@
 /** Phase 7: what the host's programs use: HTTP, watches, DNS, and the ports of features. */
 import { WatchRunner } from '../agent/programs/watch-runner.ts'
+import { ClientLimit } from '../api/http/client-limit.ts'
 import { startListeners } from '../api/http/listeners.ts'
 import type { LeaseSource } from '../api/http/threads/leases.ts'
 import { auditLog, type Audit } from '../api/index.ts'
+import { descriptors } from '../base/files/descriptors.ts'
 import { Listeners } from '../base/listeners.ts'
 import type { Shutdown } from '../base/shutdown.ts'
 import { stopAll } from '../base/stop.ts'
@@ -70,8 +72,15 @@ export async function openListeners(parts: Parts, shutdown: Shutdown): Promise<O
 }
 
 function serveHttp(parts: Parts, leases: LeaseSource | undefined, shutdown: Shutdown): Promise<void> {
-  const { config, limits, routes, tools, network } = parts.basics
+  const { config, limits, routes, tools, network, conditions } = parts.basics
   const { certificates, autoEncrypt } = network
+  const limit = new ClientLimit({
+    clock: tools.clock,
+    log: tools.log,
+    limits,
+    descriptorsMax: () => descriptors.limit,
+  })
+  conditions.add(() => limit.conditions())
   return startListeners(
     {
       clock: tools.clock,
@@ -81,7 +90,7 @@ function serveHttp(parts: Parts, leases: LeaseSource | undefined, shutdown: Shut
       routes,
       tls: autoEncrypt?.forHttps(certificates.https) ?? certificates.https,
       audit: openAudit(parts),
-      connectionsPerClient: () => limits().httpConnectionsPerClient,
+      clients: limit.connections,
       leases,
     },
     config,

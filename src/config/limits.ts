@@ -1,7 +1,7 @@
 /** How much a single client may request from this agent. */
 import { oneOf } from './converters.ts'
 import type { Resolver } from './resolver.ts'
-import { setting, type Resolved } from './setting.ts'
+import { rule, setting, type Resolved } from './setting.ts'
 
 const mebibyte = 1_048_576
 const size = { default: 524_288, min: 1, max: 4 * mebibyte }
@@ -18,6 +18,16 @@ const kvValueBytesMax = setting('limits.kv_max_value_size', {
   help: "Maximum size of a key's value, in bytes",
   example: '1048576',
   debug: 'KVMaxValueSize',
+})
+
+const httpConnectionsPerClient = setting('limits.http_max_conns_per_client', {
+  kind: 'number',
+  default: 200,
+  help: 'Maximum number of HTTP connections from one address; 0 for no limit. Unless it is set, loopback gets up to 4,096',
+  example: '1000',
+  reloads: true,
+  convert: connections,
+  debug: 'HTTPMaxConnsPerClient',
 })
 
 /** `Infinity` means no limit. */
@@ -63,15 +73,13 @@ export const limitSettings = {
     reloads: true,
     convert: quota,
   }),
-  httpConnectionsPerClient: setting('limits.http_max_conns_per_client', {
-    kind: 'number',
-    default: 200,
-    help: 'Maximum number of HTTP connections from one address; 0 for no limit',
-    example: '1000',
-    reloads: true,
-    convert: connections,
-    debug: 'HTTPMaxConnsPerClient',
-  }),
+  httpConnectionsPerClient,
+  /** A given limit also applies to local callers, even if it equals the default. */
+  isHttpConnectionLimitGiven: rule(
+    {},
+    (_, resolver) => resolver.given(httpConnectionsPerClient) !== undefined,
+    { reloads: true },
+  ),
   httpsHandshakeMs: setting('limits.https_handshake_timeout', {
     kind: 'duration',
     default: '5s',

@@ -98,7 +98,13 @@ describe('a setting in a file takes effect:', () => {
     [
       'that connections are not counted',
       'limits { http_max_conns_per_client = 0 rpc_max_conns_per_client = 0 }',
-      { limits: { httpConnectionsPerClient: Infinity, rpcConnectionsPerClient: Infinity } },
+      {
+        limits: {
+          httpConnectionsPerClient: Infinity,
+          isHttpConnectionLimitGiven: true,
+          rpcConnectionsPerClient: Infinity,
+        },
+      },
     ],
     ['that HTTP is not wanted', 'ports { http = -1 }', { clientHosts: [] }],
     [

@@ -157,6 +157,7 @@ describe('defaults', () => {
           transactionBytesMax: 524_288,
           versions: { perKey: 20, bytes: 8_388_608 },
           httpConnectionsPerClient: 200,
+          isHttpConnectionLimitGiven: false,
           httpsHandshakeMs: 5_000,
           rpcConnectionsPerClient: 100,
           rpcHandshakeMs: 5_000,

@@ -23,7 +23,7 @@ const titles = [
   [/^(?:diverged|state-differs|cloned)/, 'ofDivergence'],
   [/^(?:damaged|repairing)$/, 'ofDamage'],
   [/^(?:awaiting-snapshot|catching-up)$/, 'ofMissingState'],
-  [/^(?:connections-refused|out-of-files)$/, 'ofDescriptors'],
+  [/^(?:connections-refused|client-limit-reached|out-of-files)$/, 'ofDescriptors'],
   [/^(?:files-failing|log-incomplete|cache-not-saved)$/, 'ofWriting'],
   [/^health-outdated$/, 'healthIsOutdated'],
   [/^(?:catalog-refuses|registration-refused|token-refused)$/, 'ofToken'],

@@ -124,7 +124,7 @@ export function admit(
   if (!clients.begin(client)) {
     const text =
       'Your IP is issuing too many concurrent connections, please rate limit your calls: ' +
-      `${clients.max} are open (limits.http_max_conns_per_client)\n`
+      `${clients.maxOf(client)} are open (limits.http_max_conns_per_client)\n`
     return { status: '429 Too Many Requests', text, isOwnFault: true }
   }
   if (descriptors.admit(socket, 'http')) return void socket.on('close', () => clients.end(client))

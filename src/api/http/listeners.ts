@@ -1,6 +1,6 @@
 /** Starts a listener on every address and socket that the configuration names. */
 import type { Socket } from 'node:net'
-import { ClientConnections } from '../../base/net/client-connections.ts'
+import type { ClientConnections } from '../../base/net/client-connections.ts'
 import { blameListener } from '../../base/net/listener-failure.ts'
 import { fixedPort } from '../../base/rules/namespace.ts'
 import type { Shutdown } from '../../base/shutdown.ts'
@@ -20,8 +20,8 @@ const defaultBodyBytesMax = 4 * 1_048_576
 interface Parts extends Pick<ListenerParts, 'handler' | 'audit'>, Pick<Tools, 'clock' | 'log' | 'metrics'> {
   readonly routes: RouteTable
   readonly tls: TlsFrontParts['source']
-  /** The current limit, which all listeners share. */
-  readonly connectionsPerClient: () => number
+  /** All listeners count towards the same limit. */
+  readonly clients: ClientConnections
   /** Undefined if HTTP threads must not cache responses. */
   readonly leases: LeaseSource | undefined
 }
@@ -32,11 +32,10 @@ type Settings = Pick<
 >
 
 export async function startListeners(parts: Parts, config: Settings, shutdown: Shutdown): Promise<void> {
-  const { handler, routes, audit, log } = parts
+  const { handler, routes, audit, log, clients } = parts
   const { clientHosts, httpsHosts, ports, http, limits } = config
   const ui = config.ui ? await loadUiFiles({ path: http.uiPath, folder: http.uiFolder, log }) : undefined
   const bodyBytesMax = Math.max(limits.kvValueBytesMax, defaultBodyBytesMax)
-  const clients = new ClientConnections(parts.connectionsPerClient)
   const tls = { source: parts.tls, handshakeMs: limits.httpsHandshakeMs, log: log.child({ area: 'tls' }) }
   const rules = { ...http, defaultPolicy: config.acl.defaultPolicy }
   // Threads count and hand over connections with one request at a time.
@@ -53,9 +52,7 @@ export async function startListeners(parts: Parts, config: Settings, shutdown: S
     listener: { bodyBytesMax, rules },
     handshakeMs: tls.handshakeMs,
   }
-  const threads = config.server
-    ? await startThreads({ ...parts, clients }, threadSettings, shutdown)
-    : undefined
+  const threads = config.server ? await startThreads(parts, threadSettings, shutdown) : undefined
   // Stop all listeners together, because a client that one of them has disconnected would reconnect to another.
   shutdown.push(async () => {
     await Promise.all([threads, ...listeners].map(async (each) => each?.stop()))

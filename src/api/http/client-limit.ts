@@ -1,0 +1,74 @@
+/** How many HTTP connections an address may have, and which addresses were refused for having more. */
+import type { Clock } from '../../base/clock.ts'
+import type { Condition } from '../../base/condition.ts'
+import type { Logger } from '../../base/logger.ts'
+import { ClientConnections } from '../../base/net/client-connections.ts'
+import type { AgentConfig } from '../../config/config.ts'
+
+interface Parts {
+  readonly clock: Pick<Clock, 'nowMs'>
+  readonly log: Logger
+  readonly limits: () => Pick<
+    AgentConfig['limits'],
+    'httpConnectionsPerClient' | 'isHttpConnectionLimitGiven'
+  >
+  readonly descriptorsMax: () => number
+}
+
+const localConnectionsMax = 4_096
+const reportedMs = 300_000
+const namedMax = 5
+const remedy = 'raise limits.http_max_conns_per_client and reload, or find the program that holds them'
+
+/** The caller of a Unix domain socket has no address. */
+const isLocal = (client: string): boolean =>
+  client === '' || client === '::1' || /^(?:::ffff:)?127\./.test(client)
+
+export class ClientLimit {
+  readonly connections: ClientConnections = new ClientConnections(
+    (client) => this.#maxOf(client),
+    (client) => this.#noteRefusal(client),
+  )
+  readonly #parts: Parts
+  /** The last refusal of each of a few addresses, oldest first. */
+  readonly #refusals = new Map<string, { readonly text: string; readonly atMs: number }>()
+  #loggedAtMs = -Infinity
+
+  constructor(parts: Parts) {
+    this.#parts = parts
+  }
+
+  conditions(): readonly Condition[] {
+    const nowMs = this.#parts.clock.nowMs()
+    const recent = [...this.#refusals.values()].filter(({ atMs }) => nowMs - atMs < reportedMs)
+    if (recent.length === 0) return []
+    const clients = recent
+      .map(({ text }) => text)
+      .toSorted()
+      .join(', ')
+    return [{ code: 'client-limit-reached', message: `refused HTTP connections from ${clients}; ${remedy}` }]
+  }
+
+  /**
+   * All programs of a host share its loopback address, and a built-in proxy holds a connection for each of
+   * its queries. Six proxies could take all 200, so the heartbeats of other services were refused, and those
+   * left discovery. Half of the descriptors stay for everyone else, in case a local program leaks.
+   */
+  #maxOf(client: string | undefined): number {
+    const { httpConnectionsPerClient: usual, isHttpConnectionLimitGiven } = this.#parts.limits()
+    if (isHttpConnectionLimitGiven || client === undefined || !isLocal(client)) return usual
+    return Math.max(usual, Math.min(localConnectionsMax, Math.floor(this.#parts.descriptorsMax() / 2)))
+  }
+
+  #noteRefusal(client: string): void {
+    const { clock, log } = this.#parts
+    const [from, limit, atMs] = [client || 'a local socket', this.#maxOf(client), clock.nowMs()]
+    this.#refusals.delete(client)
+    this.#refusals.set(client, { text: `${from} (limit ${limit})`, atMs })
+    const [oldest = ''] = this.#refusals.keys()
+    if (this.#refusals.size > namedMax) this.#refusals.delete(oldest)
+    if (atMs - this.#loggedAtMs < reportedMs) return
+    this.#loggedAtMs = atMs
+    log.warn(`an address has too many HTTP connections, and is refused; ${remedy}`, { from, limit })
+  }
+}
