@@ -9,6 +9,7 @@ import { tlsOf, type ApiListener, type ServiceLimits } from '../entries/kinds/ap
 import type { MeshEntry } from '../entries/kinds/mesh.ts'
 import type { ApiGatewayState, Registration } from '../watch/proxy-state.ts'
 import { limitFields, outlierFields } from './clusters.ts'
+import { directoryOf } from './file-secrets.ts'
 import { distinct, resource, rulesText, unlessZero, withdrawal } from './json.ts'
 import { chainTcpProxy, gatewayAddresses, httpManager, listener, pathFields } from './listeners.ts'
 import { memoized, memoizedList } from './memo.ts'
@@ -63,13 +64,28 @@ const callerOf = memoized(
   },
 )
 
-/** Envoy reloads a secret's files when another file is moved into their place. */
+/**
+ * Envoy notices a file that is moved into place, but not one that is overwritten or linked anew. It would
+ * serve the old certificate past its end, while the agent sees the new file and stops warning. So the secret
+ * is resent, in two spellings of its path, because Envoy ignores an unchanged one.
+ * It has no `watched_directory`, with which Envoy 1.36 aborts when a missing file arrives.
+ */
 const certificateSecret = memoized((given: ServedCertificate): Resource => {
-  const source = (text: string): EnvoyJson =>
-    given.kind === 'inline-certificate' ? { inline_string: text } : { filename: text }
-  return resource('secret', entryLabel(given), {
-    tls_certificate: { certificate_chain: source(given.certificate), private_key: source(given.privateKey) },
-  })
+  const isInline = given.kind === 'inline-certificate'
+  const source = (text: string): EnvoyJson => (isInline ? { inline_string: text } : { filename: text })
+  const secretWith = (chain: string): Resource =>
+    resource('secret', entryLabel(given), {
+      tls_certificate: { certificate_chain: source(chain), private_key: source(given.privateKey) },
+    })
+  if (isInline) return secretWith(given.certificate)
+  const directory = directoryOf(given.certificate)
+  const respelled = `${directory}./${given.certificate.slice(directory.length)}`
+  return {
+    ...secretWith(given.certificate),
+    variant: () => secretWith(respelled).json,
+    // No service counts as closed, because another listener may serve it.
+    fallback: { kind: 'reread', services: [] },
+  }
 })
 
 /** Envoy selects among several certificates by SNI, and otherwise uses the first. Undefined for plaintext. */

@@ -58,6 +58,10 @@ const usedBy = memoizedList((secret: Resource, _: undefined, services: readonly 
   fallback: { kind: 'reread', services },
 }))
 
+/** With its last separator. The path is of Envoy's host, which may have another system than the agent's. */
+export const directoryOf = (path: string): string =>
+  path.slice(0, Math.max(path.lastIndexOf('/'), path.lastIndexOf('\\')) + 1)
+
 /** Envoy watches only the first file's directory, because it may not list that of a key. The variant spells the directory differently. */
 function fileSecret(field: string, paths: Readonly<Record<string, string>>): Resource {
   const all = Object.values(paths)
@@ -65,7 +69,7 @@ function fileSecret(field: string, paths: Readonly<Record<string, string>>): Res
     Object.entries(paths).map(([name, filename]) => [name, { filename }]),
   )
   const [first = ''] = all
-  const directory = first.slice(0, Math.max(first.lastIndexOf('/'), first.lastIndexOf('\\')) + 1)
+  const directory = directoryOf(first)
   const secret = (path: string): Resource =>
     resource('secret', `files:${JSON.stringify(all)}`, { [field]: { ...files, watched_directory: { path } } })
   const watching = (path: string): Resource => ({
