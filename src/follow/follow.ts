@@ -30,6 +30,8 @@ export interface FollowRequest {
   readonly target: () => string
   /** Returns the secret, or undefined for a token of the agent. */
   readonly token?: () => string | undefined
+  /** What the condition advises if the token is refused, where it is not obvious which token that is. */
+  readonly denialRemedy?: () => string
   readonly headers?: Readonly<Record<string, string>>
   /** How long a query waits for a change. It fails if its reply is much later. Without it, the server decides. */
   readonly waitMs?: number
@@ -210,11 +212,14 @@ async function backOff(
   round: Round,
   { error, failures }: { readonly error: Error; readonly failures: number },
 ): Promise<void> {
-  const { retry, subject } = request
+  const { retry, subject, denialRemedy } = request
   if (!retry || error instanceof InvariantViolation) throw error
   const jitter = jitterMax * (random ? random.next() : Math.random())
   const delayMs = Math.round(retry.delayMs(failures, error) * (1 - jitter))
-  followMonitor?.report(request, retry.isReported?.() === false ? undefined : { subject, error })
+  followMonitor?.report(
+    request,
+    retry.isReported?.() === false ? undefined : { subject, error, denialRemedy },
+  )
   retry.onFailure?.(error, { failures, delayMs })
   for (let leftMs = delayMs; leftMs > 0 && !round.isObsolete(); leftMs -= tokenCheckMs)
     await pause(clock, Math.min(leftMs, tokenCheckMs), round.ended)

@@ -39,12 +39,18 @@ export class AgentFollowMonitor implements FollowMonitor {
     const byCode = Map.groupBy(persistent, ({ error }) =>
       isDenial(error) ? 'token-refused' : 'copy-outdated',
     )
-    return [...byCode].map(([code, [first, ...others]]) => {
+    return [...byCode].map(([code, failures]) => {
+      const [first, ...others] = failures
       const { subject, error, sinceMs } = first as OngoingFailure
       const more = others.length > 0 ? ` and ${others.length} more` : ''
       const problem = `cannot follow ${subject}${more} for ${Math.round((nowMs - sinceMs) / 1_000)} s`
-      const remedy = code === 'token-refused' ? 'check the token' : 'check the servers and the network'
+      const remedy = code === 'token-refused' ? denialRemedies(failures) : 'check the servers and the network'
       return { code, message: `${problem}: ${error.message}; ${remedy}` }
     })
   }
+}
+
+function denialRemedies(failures: readonly FollowFailure[]): string {
+  const distinct = new Set(failures.map(({ denialRemedy }) => denialRemedy))
+  return Array.from(distinct, (remedy) => remedy?.() ?? 'check the token').join('; ')
 }

@@ -6,7 +6,8 @@ import { apiRequest, indexIn, replyOf, type ApiHandler, type ApiReply } from '..
 import { Copy, lastKnown, type CopyRules, type Outcome } from './copy.ts'
 import { tokenHeaderOf, type Follow, type FollowRequest } from './follow.ts'
 
-export interface ReplicaQuery<T> extends CopyRules, Pick<FollowRequest, 'subject' | 'token' | 'waitMs'> {
+export interface ReplicaQuery<T>
+  extends CopyRules, Pick<FollowRequest, 'subject' | 'token' | 'denialRemedy' | 'waitMs'> {
   /** Path and query. With `stale`, any server may respond, but the copy never goes back in time. */
   readonly target: string
   /** Distinguishes queries that have the same target but are decoded differently. */

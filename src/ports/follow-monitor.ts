@@ -4,6 +4,7 @@ export interface FollowFailure {
   /** What is followed, such as `the certificate of "web"`. */
   readonly subject: string
   readonly error: Error
+  readonly denialRemedy?: (() => string) | undefined
 }
 
 /** Connects the loops that follow remote data to their agent. */
