@@ -18,16 +18,25 @@ export interface Defined {
   readonly checks: ReadonlyMap<string, HeldCheck>
 }
 
-/** Lists the sidecars as services of their own. `present`: the services that the agent has. Throws as `placeSidecar` does. */
+/**
+ * Lists the sidecars as services of their own. `present`: the services that the agent has. `savedPorts`: the
+ * ports of sidecars before a restart, by ID. Throws as `placeSidecar` does.
+ */
 export function withSidecars(
   definitions: Definitions,
   present: ReadonlyMap<string, ServiceData>,
   range: PortRange | undefined,
+  savedPorts: ReadonlyMap<string, number> = new Map(),
 ): Definitions {
   const taken = new Map(present)
   for (const { service, sidecar } of definitions.services) {
     taken.set(service.id, service)
-    if (sidecar?.service.port) taken.set(sidecar.service.id, sidecar.service)
+    if (!sidecar) continue
+    // Running proxies keep listening while the agent restarts. If ports followed the order of the files, a
+    // sidecar that a reload has added could swap with another, and calls to both would fail.
+    const { id, socketPath } = sidecar.service
+    const port = sidecar.service.port || (socketPath ? undefined : savedPorts.get(id))
+    if (port) taken.set(id, { ...sidecar.service, port })
   }
   const services = definitions.services.flatMap((each) => {
     if (!each.sidecar) return [each]

@@ -25,6 +25,7 @@ import {
   nothingRegistered,
   type Saved,
   serviceRecord,
+  sidecarPortRecord,
 } from './files/registration-files.ts'
 import { type Changed, type Folder, RegistrationSaver } from './files/registration-saver.ts'
 import { OwnTags, withRegisteredTags } from './own-tags.ts'
@@ -378,13 +379,13 @@ export class Registrations {
   }
 
   /** Definitions in configuration files override earlier registrations with the same ID. */
-  #load({ services, checks, states, definedTags, expired }: Saved, inFiles: Definitions): void {
+  #load({ services, checks, states, definedTags, expired, sidecarPorts }: Saved, inFiles: Definitions): void {
     for (const service of services) this.table.set(service)
     for (const each of expired.toSorted((a, b) => a.removedAtMs - b.removedAtMs)) this.expired.add(each)
     // The process may have exited between saving a registration and deleting the instance that it replaces.
     const replaced = services.flatMap(({ id }) => (this.expired.get(id) ? id : []))
     for (const id of replaced) this.expired.delete(id)
-    const definitions = withSidecars(inFiles, this.table.shown, this.#sidecarPorts)
+    const definitions = withSidecars(inFiles, this.table.shown, this.#sidecarPorts, sidecarPorts)
     const defined = hold(definitions, new Map(checks.map(({ data }) => [data.id, data])))
     const copies = new Map(definedTags.map(({ id, inFile }) => [id, { tags: inFile }]))
     const changed = this.#define(definitions, defined, copies)
@@ -400,7 +401,10 @@ export class Registrations {
     )
     // Overridden registrations must not return at a later start.
     const dropped = checks.map(({ data }) => data.id).filter((id) => !this.#isRegistered(id))
-    this.#inBackground(this.#save({ services: [...changed, ...replaced, ...undefinedIds], dropped }))
+    const formerSidecars = [...sidecarPorts.keys()].filter((id) => !defined.services.has(id))
+    this.#inBackground(
+      this.#save({ services: [...changed, ...replaced, ...undefinedIds, ...formerSidecars], dropped }),
+    )
   }
 
   /** For changes without a request, where no caller can receive the error. */
@@ -429,7 +433,9 @@ export class Registrations {
     }
     const [service, expired] = [this.table.registered.get(id), this.expired.get(id)]
     if (folder === 'tags') return service && this.tags.recordOf(id)
-    if (this.#defined.service.has(id)) return undefined
+    const isDefined = this.#defined.service.has(id)
+    if (folder === 'sidecarPorts') return service && isDefined ? sidecarPortRecord(service) : undefined
+    if (isDefined) return undefined
     if (folder === 'expired') return expired && expiredRecord(expired)
     return service && serviceRecord(service, this.tokens.saved('service', id), this.tags.pending.has(id))
   }

@@ -1,9 +1,10 @@
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import type { Definitions } from '../../../src/config/definitions.ts'
 import type { LocalServices } from '../../../src/agent/local/local-services.ts'
+import { readServiceBody, serviceRegistration } from '../../../src/consul-json/agent-service-body.ts'
 import { aDefinition, aService, aWorld, ttl, usualChecks } from './builders.ts'
 
 const web = { service: aService('web', { port: 80 }), checks: [aDefinition(ttl(60_000))] }
@@ -152,4 +153,29 @@ describe('reading the configuration again', () => {
     await agent.settled()
     expect(catalog.node?.['Meta']).toEqual({ rack: 'r2' })
   })
+})
+
+/** A port of 0 is automatic. */
+const sidecarsAt = (ports: Readonly<Record<string, number>>): Definitions => ({
+  services: Object.entries(ports).map(([Name, Port]) =>
+    serviceRegistration(
+      readServiceBody({ Name, Port: 80, Connect: { SidecarService: { Port, Check: { TTL: '1h' } } } }),
+    ),
+  ),
+  checks: [],
+})
+
+test.each<[string, Record<string, number>, number[]]>([
+  ['nothing has changed', { a: 0, b: 0 }, [21_001, 21_000]],
+  ['a new one comes first', { c: 0, a: 0, b: 0 }, [21_002, 21_001, 21_000]],
+  ['another is gone', { a: 0 }, [21_001]],
+  ['a new one replaces another', { c: 0, a: 0 }, [21_000, 21_001]],
+  ['one gets a fixed port', { a: 0, b: 7 }, [21_001, 7]],
+  ['a fixed port displaces another', { b: 0, a: 0, c: 21_000 }, [21_002, 21_001, 21_000]],
+])('sidecars keep their automatic ports in a restart after which %s', async (_, after, ports) => {
+  await reload(await start(sidecarsAt({ b: 0 })), sidecarsAt({ a: 0, b: 0 }))
+  const agent = await restart(sidecarsAt(after))
+  expect(Object.keys(after).map((name) => agent.services().get(`${name}-sidecar-proxy`)?.port)).toEqual(ports)
+  await running.pop()?.stop()
+  expect(readdirSync(join(dataDir, 'sidecar-ports'))).toHaveLength(ports.length)
 })

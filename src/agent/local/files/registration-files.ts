@@ -30,6 +30,8 @@ export interface Saved extends Registered {
   readonly pendingTags: readonly string[]
   readonly definedTags: readonly DefinedTags[]
   readonly expired: readonly ExpiredInstance[]
+  /** The ports of the sidecars in configuration files, by ID. */
+  readonly sidecarPorts: ReadonlyMap<string, number>
 }
 
 /** Both are undefined for an agent that saves nothing. */
@@ -46,32 +48,37 @@ export const nothingRegistered: Saved = {
   pendingTags: [],
   definedTags: [],
   expired: [],
+  sidecarPorts: new Map(),
 }
 
 /** Hosts with hundreds of services start sooner if many files are written concurrently. */
 const savesAtOnce = 64
 
-/** The directories `services`, `tags`, `expired`, `endings` and `checks` in the data directory; the last also has a journal of states. */
+/** The directories `services`, `tags`, `expired`, `sidecar-ports`, `endings` and `checks` in the data directory; the last also has a journal of states. */
 export class RegistrationFiles {
   readonly services: RecordFolder
   readonly checks: RecordFolder
   readonly tags: RecordFolder
   readonly expired: RecordFolder
+  readonly sidecarPorts: RecordFolder
   readonly states: StateJournal
   readonly removals: RemovalFiles
   /** No agent has run with this data directory before. Known after `load`. */
   wereAbsent = false
   readonly #endingsFolder: RecordFolder
   readonly #consul: ConsulFiles
+  readonly #log: Logger
 
   constructor(dataDir: string, log: Logger) {
     this.services = new RecordFolder(join(dataDir, 'services'), log)
     this.checks = new RecordFolder(join(dataDir, 'checks'), log)
     this.tags = new RecordFolder(join(dataDir, 'tags'), log)
     this.expired = new RecordFolder(join(dataDir, 'expired'), log)
+    this.sidecarPorts = new RecordFolder(join(dataDir, 'sidecar-ports'), log)
     this.states = new StateJournal(join(dataDir, 'checks', 'states'), log)
     this.#endingsFolder = new RecordFolder(join(dataDir, 'endings'), log)
     this.removals = new RemovalFiles(log, this.#endingsFolder)
+    this.#log = log
     this.#consul = new ConsulFiles(dataDir, log)
   }
 
@@ -114,16 +121,41 @@ export class RegistrationFiles {
       return service
     })
     const checks = await this.checks.load((json) => checkIn(json, tokens))
-    const [definedTags, expired] = await Promise.all([
+    const [definedTags, expired, ports] = await Promise.all([
       this.tags.load(readDefinedTags),
       this.expired.load(readExpired),
+      this.#readSidecarPorts(),
     ])
-    return { services, checks, states: await this.states.load(), tokens, pendingTags, definedTags, expired }
+    return {
+      services,
+      checks,
+      states: await this.states.load(),
+      tokens,
+      pendingTags,
+      definedTags,
+      expired,
+      sidecarPorts: new Map(ports),
+    }
+  }
+
+  /** The first start after an upgrade creates the directory. A full disk must not prevent that start. */
+  #readSidecarPorts(): Promise<(readonly [string, number])[]> {
+    return this.sidecarPorts.load(readSidecarPort).catch((error: unknown) => {
+      this.#log.warn('cannot read the saved ports of sidecars, so they may change', { error })
+      return []
+    })
   }
 
   /** Resolves when no writes are pending, whether they succeeded or not, or when the disk stalls. */
   async idle(): Promise<void> {
-    const folders = [this.services, this.checks, this.tags, this.expired, this.#endingsFolder]
+    const folders = [
+      this.services,
+      this.checks,
+      this.tags,
+      this.expired,
+      this.sidecarPorts,
+      this.#endingsFolder,
+    ]
     const records = fileWrites.unlessStalled(() => Promise.all(folders.map((each) => each.idle())))
     await Promise.all([records.catch(() => {}), this.states.close()])
   }
@@ -149,6 +181,15 @@ export function expiredRecord({ services, checks, tokens, ...others }: ExpiredIn
     services: services.map((service) => serviceRecord(service, tokens.get(keyOf('service', service.id)))),
     checks: checks.map((check) => checkRecord(check, tokens.get(keyOf('check', check.data.id)))),
   }
+}
+
+export function sidecarPortRecord({ id, port, isSidecar }: LocalService): unknown {
+  return isSidecar ? { ID: id, Port: port } : undefined
+}
+
+function readSidecarPort(json: unknown): readonly [string, number] | undefined {
+  const { ID, Port } = membersOf(json)
+  return Number.isInteger(Port) ? [text(ID), Port as number] : undefined
 }
 
 function readExpired(json: unknown): ExpiredInstance | undefined {

@@ -4,8 +4,8 @@ import { writeRetryMs } from '../../../base/files/write-queue.ts'
 import type { Kind } from '../registration-tokens.ts'
 import type { RegistrationFiles } from './registration-files.ts'
 
-/** The files of a service ID: its expired instance, its registration, and the tags of its definition. */
-const folders = { service: ['expired', 'services', 'tags'], check: ['checks'] } as const
+/** The files of a service ID: its expired instance, its registration, and the tags and port of its definition. */
+const folders = { service: ['expired', 'services', 'tags', 'sidecarPorts'], check: ['checks'] } as const
 export type Folder = (typeof folders)[Kind][number]
 
 interface SaverParts {

@@ -24,7 +24,11 @@ export function l4OnlyReasonOf(instance: Instance, receiver: End): Guard['l4Only
     return { reason: `${label} is the built-in proxy`, remedy: `run Envoy, or ${remedy}` }
   if (receiver.program === 'grpc' || isHttpLike(receiver.protocol)) return undefined
   const reason = `${label} has the protocol ${receiver.protocol}`
-  return { reason, remedy: 'remove the protocol from its registration, so that the defaults apply' }
+  // The catalog shows the merged protocol. It may come from the registration, or from defaults that the agent
+  // can no longer update because the token of the registration was deleted.
+  const hasProtocol = textSetting(instance.proxy.config, 'protocol') !== ''
+  const how = hasProtocol ? 'with a valid token and without a protocol' : 'with a valid token'
+  return { reason, remedy: `register ${label} again ${how}, so that the defaults apply` }
 }
 
 export function explainProtocol(caller: End, receiver: End, instance: Instance): Finding[] {

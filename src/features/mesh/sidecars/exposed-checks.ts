@@ -7,14 +7,11 @@ import { loopback } from '../../../consul-json/proxy-rules.ts'
 import type { CheckAction } from '../../../ports/local-services.ts'
 import type { ExposePath } from '../../../records/proxy.ts'
 import type { ServiceData } from '../../../records/service.ts'
+import type { SavedPorts } from './saved-ports.ts'
 
 /** The endpoint that a check requests, and a way to send the same check to another address. */
 interface Target extends Pick<ExposePath, 'path' | 'localPathPort' | 'protocol'> {
   readonly at: (address: string) => CheckAction
-}
-
-interface Exposed extends Redirect {
-  readonly proxyId: string
 }
 
 export interface Exposure {
@@ -24,12 +21,14 @@ export interface Exposure {
 }
 
 export class ExposedChecks {
-  readonly #range: PortRange | undefined
+  readonly #range: PortRange
   /** Keyed by check ID. */
-  readonly #exposed = new Map<string, Exposed>()
+  readonly #exposed = new Map<string, Redirect>()
+  readonly #saved: SavedPorts
 
-  constructor(range: PortRange | undefined) {
-    this.#range = range
+  constructor(range: PortRange | undefined, saved: SavedPorts) {
+    this.#range = range ?? { min: 1, max: 0 }
+    this.#saved = saved
   }
 
   get(checkId: string): Redirect | undefined {
@@ -42,41 +41,47 @@ export class ExposedChecks {
     checks: readonly HeldCheck[],
     taken: ReadonlySet<number>,
   ): Exposure {
-    const before = this.release(proxyId)
+    const [before, ofOthers] = [this.#saved.of(proxyId), this.#saved.ofAllBut(proxyId)]
+    for (const id of before.keys()) this.#exposed.delete(id)
     const targets = checks.flatMap(({ data: { id }, action }) => {
-      const target = action && !this.#exposed.has(id) ? targetOf(action) : undefined
+      const target = action && !ofOthers.has(id) ? targetOf(action) : undefined
       return target ? [{ id, target }] : []
     })
-    const kept = new Map(
-      targets.flatMap(({ id }) => (taken.has(before.get(id) ?? 0) ? [] : [[id, before.get(id)] as const])),
-    )
-    const free = this.#freePorts(new Set([...taken, ...kept.values()]))
+    const used = new Set([...taken, ...ofOthers.values()])
+    const isUsable = (port: number): boolean =>
+      port >= this.#range.min && port <= this.#range.max && !used.has(port)
+    const ids = new Set(targets.map(({ id }) => id))
+    const ports = new Map([...before].filter(([id, port]) => ids.has(id) && isUsable(port)))
+    const free = this.#freePorts(new Set([...used, ...ports.values()]))
     const paths: ExposePath[] = []
     const unexposed: string[] = []
     for (const { id, target } of targets) {
-      const port = kept.get(id) ?? free.next().value
+      const port = ports.get(id) ?? free.next().value
       if (port === undefined) {
         unexposed.push(id)
         continue
       }
       const { at, ...path } = target
-      this.#exposed.set(id, { proxyId, port, action: at(formatAddress({ host: address || loopback, port })) })
+      ports.set(id, port)
+      this.#exposed.set(id, { port, action: at(formatAddress({ host: address || loopback, port })) })
       paths.push({ listenerPort: port, ...path, parsedFromCheck: true })
     }
+    this.#saved.set(proxyId, ports)
     return { paths, unexposed }
   }
 
-  /** Returns the released ports, keyed by check ID. */
-  release(proxyId: string): ReadonlyMap<string, number> {
-    const own = [...this.#exposed].filter(([, exposed]) => exposed.proxyId === proxyId)
-    for (const [id] of own) this.#exposed.delete(id)
-    return new Map(own.map(([id, { port }]) => [id, port]))
+  release(proxyId: string): void {
+    for (const id of this.#saved.of(proxyId).keys()) this.#exposed.delete(id)
+    this.#saved.set(proxyId, new Map())
   }
 
-  *#freePorts(taken: ReadonlySet<number | undefined>): Generator<number, undefined> {
-    const { min = 1, max = 0 } = this.#range ?? {}
-    const assigned = new Set([...this.#exposed.values()].map(({ port }) => port))
-    for (let port = min; port <= max; port++) if (!taken.has(port) && !assigned.has(port)) yield port
+  /** Resolves when the ports are saved, or when the disk stalls. */
+  idle(): Promise<void> {
+    return this.#saved.idle()
+  }
+
+  *#freePorts(taken: ReadonlySet<number>): Generator<number, undefined> {
+    for (let port = this.#range.min; port <= this.#range.max; port++) if (!taken.has(port)) yield port
   }
 }
 

@@ -23,6 +23,7 @@ import {
 } from '../chain/defaults.ts'
 import { ExposedChecks } from './exposed-checks.ts'
 import { SavedDefaults } from './saved-defaults.ts'
+import { SavedPorts } from './saved-ports.ts'
 import { sidecarSettings } from './settings.ts'
 
 export async function completeProxies(
@@ -31,8 +32,10 @@ export async function completeProxies(
 ): Promise<Stop> {
   const log = tools.log.child({ area: 'mesh' })
   const saved = new SavedDefaults(config.dataDir, log)
-  await saved.load((id) => local.services().has(id))
-  const exposed = new ExposedChecks(settingsOf(config, sidecarSettings).exposePorts)
+  const ports = new SavedPorts(config.dataDir, log)
+  const exists = (id: string): boolean => local.services().has(id)
+  await Promise.all([saved.load(exists), ports.load(exists)])
+  const exposed = new ExposedChecks(settingsOf(config, sidecarSettings).exposePorts, ports)
   const replicas = new SharedReplicas(createFollow({ ...tools, handler: catalog }), log)
   const proxies = new Proxies({ local, saved, exposed, replicas, log })
   local.table.completeWith(proxies)
@@ -55,6 +58,7 @@ interface Followed extends Subscription<ResolvedDefaults> {
 
 /** After this time without a response, saved defaults are better than none. */
 const timeoutMs = 1_000
+const namedMax = 5
 
 export class Proxies implements Completer {
   readonly #parts: Parts
@@ -104,7 +108,8 @@ export class Proxies implements Completer {
     const before = this.#followed.get(id)
     if (before?.path === path && before.token === token) return before
     before?.stop()
-    const subscription = replicas.subscribe(defaultsQuery(path, token), () => {
+    const query = defaultsQuery(path, token, this.#denialRemedy)
+    const subscription = replicas.subscribe(query, () => {
       const { outcome } = subscription.replica
       if (outcome.is === 'denied' && outcome.error.isUnknownToken) local.tokens.noteUnknown(token)
       local.table.refresh(id)
@@ -113,6 +118,19 @@ export class Proxies implements Completer {
     if (this.#isStopped) followed.stop()
     else this.#followed.set(id, followed)
     return followed
+  }
+
+  /**
+   * Defaults are read with the token of the registration, and all else with that of the running proxy. After a
+   * rotation that replaces only the latter, the proxy looks healthy but misses a new protocol.
+   */
+  readonly #denialRemedy = (): string => {
+    const ids = [...this.#followed].flatMap(([id, { replica }]) =>
+      replica.outcome.is === 'denied' ? JSON.stringify(id) : [],
+    )
+    const more = ids.length > namedMax ? ` and ${ids.length - namedMax} more` : ''
+    const named = ids.slice(0, namedMax).join(', ') || 'the proxy'
+    return `register ${named}${more} again with a valid token, because defaults are read with the token of the registration`
   }
 
   #withExposedChecks(service: ServiceData, proxy: ServiceProxy): { shown: ServiceProxy; warning?: string } {
@@ -143,7 +161,8 @@ export class Proxies implements Completer {
   }
 
   #stopExposing(id: string): void {
-    if (this.#exposing.delete(id)) this.#parts.exposed.release(id)
+    this.#exposing.delete(id)
+    this.#parts.exposed.release(id)
   }
 
   /** Registrations with such a setting are rejected, but Consul's files and snapshots may contain one. */
@@ -174,15 +193,20 @@ export class Proxies implements Completer {
   async stop(): Promise<void> {
     this.#isStopped = true
     for (const { stop } of this.#followed.values()) stop()
-    await this.#parts.saved.idle()
+    await Promise.all([this.#parts.saved.idle(), this.#parts.exposed.idle()])
   }
 }
 
-function defaultsQuery(target: string, token: string): SharedQuery<ResolvedDefaults> {
+function defaultsQuery(
+  target: string,
+  token: string,
+  denialRemedy: () => string,
+): SharedQuery<ResolvedDefaults> {
   return {
     subject: "a proxy's defaults",
     target,
     token: () => token || undefined,
+    denialRemedy,
     timeoutMs,
     decode(reply, _, last) {
       const defaults = resolvedDefaults.fromJson(decodeJson(reply))

@@ -13,6 +13,7 @@ function aSaver(written: string[], removal?: Promise<void>): RegistrationSaver {
     checks: used,
     tags: unused,
     expired: unused,
+    sidecarPorts: unused,
     removals: { writeOf: () => removal },
   } as never
   return new RegistrationSaver({ clock: new ManualClock(), files, compose: () => undefined })

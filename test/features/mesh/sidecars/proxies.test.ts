@@ -8,7 +8,9 @@ import { readServiceBody, serviceRegistration } from '../../../../src/consul-jso
 import { ExposedChecks } from '../../../../src/features/mesh/sidecars/exposed-checks.ts'
 import { Proxies } from '../../../../src/features/mesh/sidecars/proxies.ts'
 import { SavedDefaults } from '../../../../src/features/mesh/sidecars/saved-defaults.ts'
+import { SavedPorts } from '../../../../src/features/mesh/sidecars/saved-ports.ts'
 import { createFollow } from '../../../../src/follow/follow.ts'
+import { AgentFollowMonitor } from '../../../../src/follow/monitor.ts'
 import { SharedReplicas } from '../../../../src/follow/shared-replicas.ts'
 import type { ApiReply, ApiRequest } from '../../../../src/ports/request.ts'
 import { aWorld } from '../../../agent/local/builders.ts'
@@ -18,19 +20,22 @@ import { eventually } from '../../../support/eventually.ts'
 const id = 'web-sidecar-proxy'
 
 /** The test answers the queries for defaults by hand. */
-async function start(dataDir?: string, memory = new MemoryCatalog()) {
-  const { agent, clock, catalog } = await aWorld(dataDir, { memory })
+async function start(dataDir?: string, range = { min: 21_500, max: 21_501 }) {
+  const { agent, clock, catalog } = await aWorld(dataDir, { memory: new MemoryCatalog() })
   const queries: { request: ApiRequest; resolve: (reply: ApiReply) => void }[] = []
   const handler = (request: ApiRequest) =>
     new Promise<ApiReply>((resolve) => queries.push({ request, resolve }))
   const saved = new SavedDefaults(dataDir, log)
   await saved.load((each) => agent.services().has(each))
-  const exposed = new ExposedChecks({ min: 21_500, max: 21_501 })
+  const ports = new SavedPorts(dataDir, log)
+  await ports.load((each) => agent.services().has(each))
+  const exposed = new ExposedChecks(range, ports)
+  const followMonitor = new AgentFollowMonitor(clock)
   const proxies = new Proxies({
     local: agent,
     saved,
     exposed,
-    replicas: new SharedReplicas(createFollow({ handler, clock }), log),
+    replicas: new SharedReplicas(createFollow({ handler, clock, followMonitor }), log),
     log,
   })
   agent.table.completeWith(proxies)
@@ -49,9 +54,16 @@ async function start(dataDir?: string, memory = new MemoryCatalog()) {
     await new Promise(setImmediate)
     return request
   }
-  function register(Proxy: object, Checks: readonly object[] = [], token = ''): Promise<void> {
+  async function answerFor(service: string, json: object): Promise<void> {
+    const query = await eventually('the agent asks for them', () =>
+      queries.find(({ request }) => request.path.endsWith(service)),
+    )
+    queries.unshift(...queries.splice(queries.indexOf(query), 1))
+    await answer(json)
+  }
+  function register(Proxy: object, Checks: readonly object[] = [], token = '', Name = 'web'): Promise<void> {
     const body = {
-      Name: 'web',
+      Name,
       Port: 80,
       Checks,
       Connect: { SidecarService: { Proxy, Check: { TTL: '1h' } } },
@@ -60,7 +72,7 @@ async function start(dataDir?: string, memory = new MemoryCatalog()) {
     return agent.registerService(service, checks, true, token, sidecar)
   }
   const shown = () => agent.services().get(id)?.proxy
-  return { agent, clock, catalog, queries, answer, register, shown, stop }
+  return { agent, followMonitor, clock, catalog, queries, answer, answerFor, register, shown, stop }
 }
 
 const http = { ProxyConfig: { protocol: 'http', own: 'default' } }
@@ -164,4 +176,44 @@ test('a proxy does not get the checks of another service by naming its ID', asyn
   await Promise.all([register(Proxy, [page]), answer({})])
   expect(shown()).toMatchObject({ destinationServiceId: 'web', expose: { checks: true, paths: [] } })
   expect(agent.table.completer?.redirect('page')).toBeUndefined()
+})
+
+test.each([
+  ['in their order', ['auth', 'shop'], 21_500, [21_500, 21_501]],
+  ['in the other order', ['shop', 'auth'], 21_500, [21_500, 21_501]],
+  ['after those of a new proxy', ['new', 'shop', 'auth'], 21_500, [21_500, 21_501]],
+  ['and only the port outside a new range moves', ['auth', 'shop'], 21_501, [21_502, 21_501]],
+])('exposed checks keep their ports in a restart: defaults arrive %s', async (_, order, min, ports) => {
+  const dataDir = mkdtempSync(join(tmpdir(), 'proconsul-sidecars-'))
+  onTestFinished(() => rmSync(dataDir, { recursive: true }))
+  const [names, exposing] = [['auth', 'shop'], { Expose: { Checks: true } }]
+  const checks = [{ HTTP: 'http://127.0.0.1:81/', Interval: '1h' }]
+  const first = await start(dataDir)
+  for (const name of names)
+    await Promise.all([first.register({}, checks, '', name), first.answerFor(name, exposing)])
+  await first.stop()
+
+  const { agent, answerFor, register, stop } = await start(dataDir, { min, max: 21_509 })
+  for (const name of order) {
+    if (name === 'new') void register({}, checks, '', name)
+    await answerFor(name, exposing)
+  }
+  expect(names.map((name) => agent.table.exposedPort(`service:${name}`))).toEqual(ports)
+  for (const name of order) await agent.deregisterService(name)
+  await stop()
+  expect(readdirSync(join(dataDir, 'exposed-ports'))).toEqual([])
+})
+
+test('a refused token of a registration raises a condition with the proxy and the remedy, which ends it', async () => {
+  const { followMonitor, clock, answer, register } = await start()
+  await Promise.all([register({}, [], 'old'), answer(http)])
+  await answer({}, 403)
+  await clock.advanceUntil(() => followMonitor.conditions().length > 0)
+  expect(followMonitor.conditions()).toEqual([
+    { code: 'token-refused', message: expect.stringContaining(`register "${id}" again with a valid token`) },
+  ])
+  void register({}, [], 'new')
+  await answer({}, 403)
+  await answer(http)
+  expect(followMonitor.conditions()).toEqual([])
 })
