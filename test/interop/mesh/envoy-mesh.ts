@@ -96,12 +96,12 @@ export class EnvoyMesh {
   }
 
   /** A replaced filter chain closes its connections after a second, so that tests notice it. */
-  startEnvoy(id: string, grpcPort = 8502): EnvoyProcess {
+  startEnvoy(id: string, grpcPort = 8502, drainSeconds = 1): EnvoyProcess {
     const envoy = new EnvoyProcess({
       agent: this.host,
       admin: `${this.host}:${this.#adminPort++}`,
       flags: [`-proxy-id=${id}`, `-grpc-addr=${this.host}:${grpcPort}`],
-      options: ['--drain-time-s', '1', '--disable-hot-restart'],
+      options: ['--drain-time-s', String(drainSeconds), '--disable-hot-restart'],
     })
     this.envoys.set(id, envoy)
     return envoy

@@ -1,10 +1,11 @@
 /** Sidecars with real Envoy. During every test, calls flow that must not fail, and a TCP connection stays open. */
 import { readdirSync, readFileSync } from 'node:fs'
+import { Agent } from 'node:http'
 import { connect as connectHttp2, createServer as createHttp2Server } from 'node:http2'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { connect as connectTls } from 'node:tls'
-import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
+import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { eventually } from '../../support/eventually.ts'
 import { findProgram } from '../../support/find-program.ts'
 import { claimNet } from '../../support/loopback-net.ts'
@@ -232,6 +233,40 @@ describe.skipIf(!findProgram('envoy'))('sidecars with Envoy', () => {
     expect((await api('/queues/%2F//jobs?to=/../admin')).headers['seen-url']).toBe(
       '/queues/%2F//jobs?to=/../admin',
     )
+  })
+
+  test('a pooled connection follows its port to another upstream, until that is denied or removed', async () => {
+    const agent = new Agent({ keepAlive: true })
+    const pooled = (): Promise<Answer> => call({ host, port: 9010, agent })
+    const callTo = (...names: string[]): Promise<void> =>
+      mesh.sidecar('job', 'job', 21010, {
+        LocalServicePort: 8001,
+        Upstreams: names.map((name) => mesh.upstream(name, 9010)),
+      })
+    await mesh.write(
+      { Kind: 'service-defaults', Name: 'next', Protocol: 'http' },
+      { Kind: 'service-resolver', Name: 'next', Redirect: { Service: 'api', ServiceSubset: 'v2' } },
+    )
+    await Promise.all([callTo('api'), mesh.intend('api', { web: 'allow', job: 'allow' })])
+    // In a short drain, Envoy would soon close the connection, and hide what happens to it.
+    const envoy = mesh.startEnvoy('job', 8502, 1_000_000)
+    onTestFinished(async () => {
+      agent.destroy()
+      mesh.envoys.delete('job')
+      await Promise.all([envoy.kill(), mesh.remove('service-resolver', 'next')])
+    })
+    await eventually('v1 answers', async () => (await pooled()).body === 'v1')
+    const statuses = new Set<number>()
+    await callTo('next')
+    await eventually('the old cluster is gone', async () => {
+      statuses.add((await pooled()).status)
+      return (await mesh.stat('job', 'cluster_manager.cluster_removed')) > 0
+    })
+    expect([[...statuses], (await pooled()).body]).toEqual([[200], 'v2'])
+    await mesh.intend('api', { web: 'allow' })
+    await eventually('it is denied', async () => (await pooled()).status === 403)
+    await callTo()
+    await eventually('it leads nowhere', async () => (await pooled()).status === 503)
   })
 
   test('a router sends some requests elsewhere, and changes them', async () => {

@@ -27,6 +27,8 @@ export interface Resource {
   readonly variant?: (mark: string) => EnvoyJson
   /** For a secret that names files: the same secret without a watch on their directory. */
   readonly unwatched?: Pick<Resource, 'json' | 'variant'>
+  /** For the listener of an upstream: the routes to its destination, under any name. */
+  readonly routesNamed?: (name: string) => Resource
 }
 
 /** `by-host` is for routes with one virtual host per service: only the rejected virtual hosts keep their old version. */

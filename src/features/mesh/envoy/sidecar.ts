@@ -251,11 +251,12 @@ const upstreamListener = memoized(
         balance: textSetting(config, 'balance_outbound_connections'),
         chains: [{ filters: [filter] }],
       })
-    if (!isHttpLike(protocol)) return [withFilter(isQuery ? tcpProxy(to, options) : chainTcpProxy(to, logs))]
-    const routes = isQuery ? [{ match: everyPath, route: { cluster: to } }] : chainRoutes(to)
-    return [
-      withFilter(httpManager(label, options)),
-      routeConfiguration(label, [anyHost(label, routes)], mesh?.validateClusters),
-    ]
+    const routesNamed = (name: string): Resource => {
+      const routes = isQuery ? [{ match: everyPath, route: { cluster: to } }] : chainRoutes(to)
+      return routeConfiguration(name, [anyHost(label, routes)], mesh?.validateClusters)
+    }
+    if (isHttpLike(protocol))
+      return [{ ...withFilter(httpManager(label, options)), routesNamed }, routesNamed(label)]
+    return [{ ...withFilter(isQuery ? tcpProxy(to, options) : chainTcpProxy(to, logs)), routesNamed }]
   },
 )

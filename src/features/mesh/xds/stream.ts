@@ -18,6 +18,7 @@ import {
 } from './protocol.ts'
 import { Fallbacks } from './rejections/fallbacks.ts'
 import { Variants } from './rejections/variants.ts'
+import { ReplacedRoutes } from './replaced-routes.ts'
 import type { ResourceType } from '../envoy/resource.ts'
 import type { SharedEncoder } from './shared-encoder.ts'
 import { StreamError, type Configuration, type Feed, type ResourceSource } from './source.ts'
@@ -67,6 +68,7 @@ export class Stream {
   readonly #protocol: Protocol
   readonly #fallbacks: Fallbacks
   readonly #variants: Variants
+  readonly #replacedRoutes: ReplacedRoutes
   readonly #progress: Progress
   readonly #cancellation = new Cancellation()
   readonly #startMs: number
@@ -95,6 +97,7 @@ export class Stream {
     this.#protocol = new Protocol(transport.dialect)
     this.#fallbacks = new Fallbacks(this.#protocol, parts.encoder)
     this.#variants = new Variants(this.#protocol, parts.encoder)
+    this.#replacedRoutes = new ReplacedRoutes(this.#protocol)
     this.#progress = new Progress(this.#protocol, this.#fallbacks, parts.wallNowMs)
     this.#tokenHash = hashOf(transport.token)
     this.#startMs = parts.wallNowMs()
@@ -159,6 +162,7 @@ export class Stream {
       const blame = this.#protocol.receive(request)
       this.#variants.noteRequest(request)
       if (blame) this.#noteRejection(request.type, blame)
+      if (this.#replacedRoutes.noteRequest(request) && this.#admitted) this.#apply(this.#admitted)
       this.#snapshot = this.#fallbacks.snapshot()
       this.#feed?.subscribe?.(request.type, this.#protocol.namesOf(request.type))
       this.flush()
@@ -243,9 +247,7 @@ export class Stream {
     this.#admitted = configuration
     const refusal = configuration.refusal && `its token is refused: ${configuration.refusal}`
     this.#refused = continued(this.#refused, refusal, this.#parts.wallNowMs())
-    const problem = this.#build(configuration)
-    if (this.#progress.noteProblem(problem))
-      this.#log.error("cannot build a proxy's complete configuration", { error: problem ?? '' })
+    this.#apply(configuration)
     this.#snapshot = this.#fallbacks.snapshot()
     this.flush()
     this.#rereadLater()
@@ -261,9 +263,15 @@ export class Stream {
     })
   }
 
+  #apply(configuration: Configuration): void {
+    const problem = this.#build(configuration)
+    if (this.#progress.noteProblem(problem))
+      this.#log.error("cannot build a proxy's complete configuration", { error: problem ?? '' })
+  }
+
   #build(configuration: Configuration): string | undefined {
     try {
-      const resources = configuration.resources()
+      const resources = this.#replacedRoutes.addTo(configuration.resources(), configuration.isLoading)
       this.#variants.update(resources)
       return this.#fallbacks.update(resources, configuration.isLoading)
     } catch (error) {
