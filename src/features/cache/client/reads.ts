@@ -119,7 +119,10 @@ export class CachedReads {
     const subject = isHere ? subjectOf(call) : undefined
     if (!subject) {
       const { writtenAtMs } = route.isDiscovery ? this.#catalogWrites : this.#writes
-      return isCached || (isHere && route.isDiscovery)
+      // Without the last result, an Envoy that restarts while no server answers would not open the ports of its
+      // prepared queries. Proxies cannot ask with `?cached`, because a Consul agent would never refresh that.
+      const isQueryOfProxy = request.isForProgram && route.consumes?.kind === 'query'
+      return isCached || isQueryOfProxy || (isHere && route.isDiscovery)
         ? this.#forwarded.read(call, options, writtenAtMs)
         : forward(request)
     }
