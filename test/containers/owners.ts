@@ -48,7 +48,31 @@ const variants: typeof cases = [
   ['a closed configuration of root', 'config 0', 'agent', 1000, 1000],
 ]
 
+// prettier-ignore
+const snapshots: readonly [file: string, command: string, user: number][] = [
+  ['backup.snap', 'agent -data-dir=$at/new', 100],
+  ...ifFull<[string, string, number][]>(['backups/a.snap', 'agent -data-dir=/consul/new', 1000], ['backup.snap', 'snapshot inspect', 100]),
+]
+
 export function testOwners(image: () => string): void {
+  const run = (script: readonly string[]): Promise<string> =>
+    output(['docker', 'run', '--rm', '--network=none', image(), 'sh', '-ec', script.join('\n')])
+
+  test.each(snapshots)(
+    "root's %s in Consul's volume is readable for %s, and nothing else is taken",
+    async (file, command, user) => {
+      const script = [
+        prelude,
+        'data 100 raft/raft.db; chmod 600 $at/node-id',
+        `(umask 077; mkdir -p $(dirname $at/${file}); echo saved >$at/${file}; touch /outside; ln -s /outside $at/link)`,
+        `echo "cat $at/${file}" >>/tmp/bin/proconsul`,
+        `container-entrypoint ${command}`,
+        'stat -c %u $at $at/node-id $at/raft/raft.db /outside | xargs',
+      ]
+      expect(await run(script)).toBe(`${user}\nsaved\n100 100 100 0\n`)
+    },
+  )
+
   test.each([...cases, ...ifFull(...variants)])(
     'over %s, the user and the owner of the files are right',
     async (_, setUp, command, user, owner) => {
@@ -58,10 +82,7 @@ export function testOwners(image: () => string): void {
         `container-entrypoint ${command}`,
         'find $at | xargs stat -c %u | sort -u',
       ]
-      const flags = ['--rm', '--network=none']
-      expect(await output(['docker', 'run', ...flags, image(), 'sh', '-ec', script.join('\n')])).toBe(
-        `${user}\n${owner}\n`,
-      )
+      expect(await run(script)).toBe(`${user}\n${owner}\n`)
     },
   )
 }
