@@ -36,6 +36,7 @@ export type ProblemCode =
   | 'not-latin1'
   | 'list-shorthand'
   | 'bad-escape'
+  | 'too-large-to-expand'
   // Likely mistakes.
   | 'conflict-marker'
   | 'not-for-spring'
@@ -48,6 +49,11 @@ export type ProblemCode =
   | 'profile-in-name'
   | 'ignored-in-keys'
   | 'leftover-item'
+  | 'merged-documents'
+  | 'other-rank'
+  | 'application-in-folder'
+  | 'excludes-both'
+  | 'excludes-some-profiles'
 
 /** A problem within one text. Lines and columns start at 1. */
 export interface Fault {

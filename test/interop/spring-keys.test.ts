@@ -12,6 +12,7 @@ import { AgentProcess } from '../support/agent-process.ts'
 import { claimNet } from '../support/loopback-net.ts'
 import { exclusively } from '../support/port-lock.ts'
 import { endOf } from './program.ts'
+import { applications, profiles, repositoryOf, settingNames } from './spring-repository.ts'
 
 const agent = new AgentProcess(`${await claimNet()}.1`, 's1', ['-dev'])
 const project = join(import.meta.dirname, 'spring')
@@ -98,3 +99,117 @@ test('Spring rejects the YAML that gets a warning, and loads the rest', async ()
     dialectSamples.map(([, rejected]) => !!rejected),
   )
 })
+
+const kvSync = (...args: string[]) => runWith(['kv', 'sync', `-http-addr=${agent.host}:8500`, ...args])
+
+const fromFiles = (folder: string, name: string, profile: string) => ({
+  bind: settingNames,
+  'spring.profiles.active': profile,
+  'spring.config.name': `application,${name}`,
+  'spring.config.location': `file:${folder}/`,
+})
+
+/** As in the guide, a file has the import. Among the settings, it would rank the contexts differently. */
+const fromKeys = (prefix: string, name: string, profile: string) => ({
+  bind: settingNames,
+  'spring.profiles.active': profile,
+  'spring.config.location': `file:${join(project, 'importing')}/`,
+  agent: `${agent.host}:8500`,
+  'spring.cloud.consul.config.prefixes': prefix,
+  'spring.cloud.consul.config.name': name,
+})
+
+test(
+  'of 200 repositories, -strict refuses just those whose keys would give other properties',
+  { tags: 'full' },
+  async () => {
+    // The last application has no files of its own.
+    const readers = [...applications, 'other'].flatMap((name) =>
+      ['', ...profiles].map((profile) => [name, profile] as const),
+    )
+    const synced = []
+    for (let seed = 0; seed < 200; seed++) {
+      const [folder, prefix] = [directoryOf(repositoryOf(seed)), `repository${seed}`]
+      const { code, stderr } = await kvSync('-spring', '-strict', folder, prefix)
+      // These are refused even without -strict, so there are no keys to compare.
+      if (stderr.includes('overrides an earlier document')) continue
+      if (code !== 0) expect(await kvSync('-spring', folder, prefix)).toMatchObject({ code: 0 })
+      synced.push({ seed, folder, prefix, stderr, isAccepted: code === 0 })
+    }
+    const loaded = await loadedWith(
+      synced.flatMap(({ folder, prefix }) => [
+        ...readers.map((reader) => fromFiles(folder, ...reader)),
+        ...readers.map((reader) => fromKeys(prefix, ...reader)),
+      ]),
+    )
+    expect(loaded.filter((each) => typeof each === 'string' || Object.keys(each).length === 0)).toEqual([])
+    for (const { seed, stderr, isAccepted } of synced) {
+      const [ofFiles, ofKeys] = [loaded.splice(0, readers.length), loaded.splice(0, readers.length)]
+      if (isAccepted) expect.soft(ofKeys, `seed ${seed}`).toEqual(ofFiles)
+      else expect.soft(ofKeys, `seed ${seed}: ${stderr}`).not.toEqual(ofFiles)
+    }
+    const accepted = synced.filter(({ isAccepted }) => isAccepted).length
+    expect(Math.min(accepted, synced.length - accepted)).toBeGreaterThan(50)
+  },
+)
+
+test(
+  "-strict accepts the guide's layouts, and Spring reads them with their profiles",
+  { tags: 'full' },
+  async () => {
+    const contexts = {
+      application: 'mode: shared\nhosts: [a, b]',
+      shop: 'db.url: own',
+      'shop,dev': 'mode: dev',
+      'shop,prod': 'hosts: [c]',
+    }
+    const asData = (context: string) => `${context}/data.yaml`
+    const asFile = (context: string) => `${context.replace(',', '-')}.yaml`
+    const layouts = [
+      [asData, [], 'yaml', 'data.yaml'],
+      [asData, ['-strip-extension'], 'yaml', 'data'],
+      [asFile, ['-spring'], 'key_value', 'data'],
+      [(context: string) => `${context}.yaml`, [], 'files', 'data'],
+    ] as const
+    const settings = []
+    for (const [at, [nameOf, flags, format, dataKey]] of layouts.entries()) {
+      const files = Object.fromEntries(Object.entries(contexts).map(([name, text]) => [nameOf(name), text]))
+      expect(await kvSync('-strict', ...flags, directoryOf(files), `layout${at}`)).toMatchObject({ code: 0 })
+      settings.push({
+        ...fromKeys(`layout${at}`, 'shop', 'prod'),
+        'spring.cloud.consul.config.format': format,
+        'spring.cloud.consul.config.data-key': dataKey,
+      })
+    }
+    expect(await loadedWith(settings)).toEqual(
+      layouts.map(() => ({ mode: 'shared', 'db.url': 'own', hosts: 'c' })),
+    )
+  },
+)
+
+test(
+  'two profiles, and an import outside of a file, rank as the reference says',
+  { tags: 'full' },
+  async () => {
+    const folder = directoryOf({
+      'shop.yml': 'mode: own',
+      'shop-eu.yml': 'mode: eu\nhosts: eu',
+      'shop-prod.yml': 'hosts: prod',
+      'application-prod.yml': 'mode: shared',
+    })
+    await kvSync('-spring', '-profiles=eu,prod', folder, 'two')
+    const outside = {
+      'spring.config.location': undefined,
+      'spring.config.import': `consul:${agent.host}:8500`,
+    }
+    const cases = [
+      [fromFiles(folder, 'shop', 'eu,prod'), 'shared'],
+      [fromKeys('two', 'shop', 'eu,prod'), 'eu'],
+      [fromKeys('two', 'shop', 'prod'), 'shared'],
+      [{ ...fromKeys('two', 'shop', 'prod'), ...outside }, 'own'],
+    ] as const
+    expect(await loadedWith(cases.map(([settings]) => settings))).toEqual(
+      cases.map(([, mode]) => ({ mode, hosts: 'prod' })),
+    )
+  },
+)

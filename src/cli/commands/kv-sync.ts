@@ -17,7 +17,7 @@ export const kvDiff = keyCommand({
   flags: { ...reviewFlags, ...writeFlags },
   async run(call) {
     const [source = '', prefix] = call.args
-    const edits = await review(call, source, prefixOf(prefix))
+    const { edits } = await review(call, source, prefixOf(prefix))
     if (!call.flags.split && batches(edits).length > 1) call.report.warn(needsSplit())
     return edits.length > 0 ? exit.differs : exit.done
   },
@@ -43,11 +43,12 @@ export const kvSync = keyCommand({
       throw refusal(
         'An export does not show whether ACLs hid keys from it; review kv diff -prune, and pass its plan with -expect',
       )
-    const edits = await review(call, source, prefix, { writes: true })
+    const reviewed = await review(call, source, prefix, { writes: true })
+    const { edits } = reviewed
     if (edits.length === 0) {
       report.say(`Nothing to write${verification ? ', so nothing was verified' : ''}.`, { Changes: [] })
       if (verification && flags.strict) await checkHealth(call, verification)
-    } else if (verification) return writeAndVerify(call, prefix, edits, verification)
+    } else if (verification) return writeAndVerify(call, prefix, reviewed, verification)
     else await write(call, prefix, edits)
     return exit.done
   },

@@ -4,6 +4,7 @@ import { bytesOf, textOf } from '../../key-plan/content.ts'
 import { isBlank } from '../../key-plan/mistakes.ts'
 import type { SourceEntry } from '../../key-plan/plan.ts'
 import type { Fault, Problem } from '../../key-plan/problem.ts'
+import type { SpringPlace } from '../../key-plan/spring/expand.ts'
 import { namesByFile } from '../../key-plan/spring/file-names.ts'
 import { formatOf, formats, type Format } from '../../key-plan/syntax.ts'
 import type { RawSource } from './directory.ts'
@@ -48,6 +49,7 @@ export interface ConvertedEntry extends SourceEntry {
   /** It comes from an expanded file. */
   readonly isProperty?: boolean
   readonly mistake?: Fault
+  readonly spring?: SpringPlace
 }
 
 export function problemIn({ name, origin = name, trimmedLines = 0 }: ConvertedEntry, fault: Fault): Problem {
@@ -106,7 +108,7 @@ interface Rules {
   readonly keyName: (name: string) => string
 }
 
-const isProperties = (name: string): boolean => /\.properties$/i.test(name)
+export const isProperties = (name: string): boolean => /\.properties$/i.test(name)
 
 async function rulesOf(flags: Flags): Promise<Rules> {
   const formatFor = await formatChooser(flags.syntax)

@@ -59,6 +59,21 @@ export class Expander {
       if (other !== origin) return { code: 'set-twice', detail: `${key.name}, as ${other} does` }
       this.#origins.set(setting, origin)
     }
-    return { folder: `${[context.application, context.profile].filter(Boolean).join(',')}/`, keys }
+    const mistake = this.#misplaced(name)
+    return {
+      folder: `${[context.application, context.profile].filter(Boolean).join(',')}/`,
+      keys: mistake ? keys.map((key) => ({ mistake, ...key })) : keys,
+    }
+  }
+
+  /**
+   * `shop/application.yml` gives `shop/application/db/url`, which shop reads as `application.db.url`. A folder
+   * that becomes Spring's default prefix is no application.
+   */
+  #misplaced(fileName: string): Fault | undefined {
+    const folder = /^(.+)\/application\.[^./]+$/.exec(fileName)?.[1]
+    return folder && this.#prefix + folder !== 'config'
+      ? { code: 'application-in-folder', detail: folder }
+      : undefined
   }
 }

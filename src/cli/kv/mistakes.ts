@@ -1,8 +1,8 @@
 /** Finds the likely mistakes of a plan. They are warnings, or errors with `-strict`. */
 import { findMistake, isBlank } from '../../key-plan/mistakes.ts'
 import type { Edit } from '../../key-plan/plan.ts'
-import type { Problem } from '../../key-plan/problem.ts'
-import { problemIn, type Converted, type ConvertedEntry } from './conversion.ts'
+import type { Fault, Problem } from '../../key-plan/problem.ts'
+import { isProperties, problemIn, type Converted, type ConvertedEntry } from './conversion.ts'
 import { excluderOf, type Matcher } from './globs.ts'
 
 /** Like the syntax check, it looks only at values that will be written. */
@@ -20,13 +20,24 @@ export async function mistakesInValues(
     const emptiesValue = isDirectory && !isProperty && before && isBlank(value) && !isBlank(before.value)
     const fault = emptiesValue
       ? { code: 'empty-file' as const }
-      : (entry.mistake ?? (await findMistake(value, format, fileName)))
+      : (entry.mistake ?? (await findMistake(value, format, fileName)) ?? (await mergedBySpring(entry)))
     if (fault) mistakes.set(JSON.stringify([fileName, fault]), problemIn(entry, fault))
   }
   return [...mistakes.values()]
 }
 
-/** The same for an expanded file, whose keys would be pruned. */
+async function mergedBySpring({
+  value,
+  format,
+  fileName,
+  isProperty,
+}: ConvertedEntry): Promise<Fault | undefined> {
+  if (isProperty || (format !== 'yaml' && !isProperties(fileName))) return undefined
+  const { mergedDocuments } = await import('../../key-plan/spring/merged-documents.ts')
+  return mergedDocuments(value, format === 'yaml' ? format : 'properties')
+}
+
+/** Empty files that are expanded, and whose keys would be pruned. */
 export function emptiedFolders({ emptyFiles }: Converted, deleted: readonly string[]): Problem[] {
   return emptyFiles
     .filter(({ folder }) => deleted.some((name) => name.startsWith(folder)))

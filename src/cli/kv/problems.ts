@@ -8,7 +8,7 @@ import { CliError } from '../cli-error.ts'
 const skipCheck = 'skip the check with -syntax=GLOB=none'
 const keepWhole = 'or leave the file out of -expand'
 const springOrWhole = `use -spring for Spring's YAML, ${keepWhole}`
-const wholeFiles = "or sync whole files, for Spring's format=files"
+const wholeFiles = "or sync whole files, one for each NAME,PROFILE, for Spring's format=files"
 
 const rejectedBySpring: Readonly<Record<Rejected, string>> = {
   tab: 'a tab here; use spaces',
@@ -48,7 +48,8 @@ const sentences: Readonly<Record<ProblemCode, string | ((detail: string) => stri
   tag: `a tag cannot be expanded; remove it, ${keepWhole}`,
   'merge-key': `a merge key cannot be expanded; write out its properties, ${keepWhole}`,
   alias: `an alias cannot be expanded; write out its value, ${springOrWhole}`,
-  'several-documents': `several documents cannot be expanded; give each its own file, ${springOrWhole}`,
+  'several-documents':
+    "several documents cannot be expanded; give each its own file, or use -spring for Spring's YAML",
   'not-an-export': (syntax) =>
     `${syntax && `invalid ${syntax}; `}expected the JSON of kv export, such as [{"key": "a", "flags": 0, "value": "aGk="}]`,
   'bad-entry': (member) => `"${member}" of this entry must be ${expectedMembers[member]}`,
@@ -57,18 +58,21 @@ const sentences: Readonly<Record<ProblemCode, string | ((detail: string) => stri
     'this submodule of .gitmodules is not checked out, and -prune would delete its keys; run git submodule update --init --recursive, or leave it out with -exclude',
   'slash-in-name': `Spring would read the slashes in this name as dots; rename it, ${wholeFiles}`,
   'empty-list': `keys cannot express an empty list; remove it, write "" for a list of scalars, ${wholeFiles}`,
-  condition: `keys can depend on one plain profile, but not on this condition; simplify it, ${wholeFiles}`,
+  condition:
+    'keys can depend on one plain profile, but not on this condition; list the profiles that it means, or give each its own file',
   'legacy-profile': 'Spring Boot 3 rejects spring.profiles; write spring.config.activate.on-profile',
   'unclear-profile': (profile) =>
     `the name may end with a profile; if so, add -profiles=${profile}, and otherwise -profiles=''`,
-  'document-order': `keys cannot express how this overrides an earlier document; remove one of the two, ${wholeFiles}`,
-  'set-twice': (detail) => `it sets ${detail}; remove one of the two, ${wholeFiles}`,
+  'document-order': 'keys cannot express how this overrides an earlier document; remove one of the two',
+  'set-twice': (detail) => `it sets ${detail}; remove one of the two`,
   'too-many-properties': `it expands to too many properties; use fewer aliases, ${wholeFiles}`,
   'unclear-separator': 'beside a comment, Spring may not take this line for a separator; move the comment',
   'not-latin1':
     'Spring reads .properties as Latin-1, and would garble this UTF-8; write \\uXXXX, or use YAML',
   'list-shorthand': 'a name that ends with [] cannot be expanded; write name[0], name[1] and so on',
   'bad-escape': 'Spring rejects or misreads a backslash in this line; remove it, or write \\\\',
+  'too-large-to-expand': (sizes) =>
+    `this YAML has ${sizes}; write it as .properties, or leave it out with -exclude`,
   'conflict-marker': 'this looks like the marker of a merge conflict; resolve the conflict',
   'not-for-spring': (kind) =>
     `Spring's parser rejects ${rejectedBySpring[kind as Rejected]}, or ${skipCheck}`,
@@ -85,6 +89,16 @@ const sentences: Readonly<Record<ProblemCode, string | ((detail: string) => stri
     'Spring reads a profile from NAME,PROFILE, not NAME-PROFILE; add -spring, or rename the file',
   'ignored-in-keys': (name) => `${name} has no effect in a key; set it in the application itself`,
   'leftover-item': 'Spring would still read this key as part of a list that no longer has it; add -prune',
+  'merged-documents':
+    'Spring merges all documents of a key, whatever their conditions, so one profile would get the settings of another; give each profile its own file, with NAME,PROFILE in place of NAME',
+  'other-rank': (key) =>
+    `among files this one wins, but among keys ${key} would override it; move the value that should win to the application's own file for that profile, NAME-PROFILE`,
+  'application-in-folder': (folder) =>
+    `the application ${folder} would get these properties with "application." before their names; move the file up and name it after the application, or sync ${folder}/ by itself if it is a prefix of Spring`,
+  'excludes-both': (names) =>
+    `this pattern matches both ${names}; start it with / for a file, or write the property's whole key`,
+  'excludes-some-profiles': (key) =>
+    `this pattern spares a setting in only some profiles, and not ${key}; exclude that too, as in NAME*/db/password`,
 }
 
 const shownMax = 20

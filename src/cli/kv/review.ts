@@ -4,6 +4,8 @@ import type { FlagTable } from '../../config/flags.ts'
 import { finish } from '../../key-plan/content.ts'
 import { actionOf, plan, type Edit, type Plan } from '../../key-plan/plan.ts'
 import type { Problem } from '../../key-plan/problem.ts'
+import { emptiedContexts } from '../../key-plan/spring/contexts.ts'
+import { otherRanks } from '../../key-plan/spring/ranks.ts'
 import { checkSyntax } from '../../key-plan/syntax.ts'
 import { checkName } from '../commands/kv-transfer.ts'
 import { missingSubmodules } from './checkout.ts'
@@ -17,6 +19,7 @@ import { exit, refusal, type KeyCall } from './report.ts'
 import { listKeys, reasonOf } from './requests.ts'
 import { showEdits, showFlags, summaryOf } from './show-edits.ts'
 import { kindOf, readSource, rootsOf, sourceFlags } from './source.ts'
+import { misleadingExcludes } from './spring-excludes.ts'
 import { expectNamedNamespace, expectOwnNamespace, inNamespace } from '../namespaces.ts'
 
 const usualDeletesMax = 10
@@ -42,7 +45,12 @@ export const reviewFlags = {
 type ReviewCall = KeyCall<typeof reviewFlags>
 type Entries = ReadonlyMap<string, ConvertedEntry>
 
-interface SourcePlan extends Plan {
+export interface Reviewed extends Plan {
+  /** With `-spring`, the contexts that lose their last visible key. */
+  readonly emptied: readonly string[]
+}
+
+interface SourcePlan extends Reviewed {
   /** By key. */
   readonly entries: Entries
   /** Apart from those within values. */
@@ -54,7 +62,7 @@ export async function review(
   source: string,
   prefix: string,
   { writes = false } = {},
-): Promise<readonly Edit[]> {
+): Promise<Reviewed> {
   const { flags, api, report } = call
   const planned = await makePlan(call, source, prefix)
   if (writes) expectNamedNamespace(api)
@@ -96,7 +104,7 @@ export async function review(
       exit.conflict,
     )
   checkDeletions(planned, flags['max-deletes'])
-  return edits
+  return planned
 }
 
 async function makePlan(call: ReviewCall, source: string, prefix: string): Promise<SourcePlan> {
@@ -119,20 +127,33 @@ async function makePlan(call: ReviewCall, source: string, prefix: string): Promi
   const prunes = (name: string): boolean =>
     name !== '' && !converted.isLeftOut(name) && !(isDirectory && dottedOrFolder.test(name))
   const nameOf = ({ key }: { readonly key: string }): string => key.slice(prefix.length)
-  const target = keys.filter((stored) => !isExcluded(nameOf(stored)))
+  const target = keys.filter((each) => !isExcluded(nameOf(each)))
   const planned = finish(plan(wanted, target, { prefix, prunes: flags.prune ? prunes : undefined }))
   const entries = new Map(wanted.map((entry) => [prefix + entry.name, entry]))
   const deleted = planned.edits.filter(({ after }) => !after).map(nameOf)
+  const stored = keys.map(nameOf)
+  const gone = new Set(deleted)
+  const remaining = [...stored.filter((name) => !gone.has(name)), ...wanted.map(({ name }) => name)]
   return {
     ...planned,
     entries,
+    emptied: flags.spring
+      ? emptiedContexts(converted.entries, deleted, remaining).map((name) => prefix + name)
+      : [],
     problems: [...planned.problems, ...(isDirectory ? missingSubmodules(source, deleted) : [])],
     mistakes: [
       ...converted.mistakes,
+      ...otherRanks(wanted),
       ...emptiedFolders(converted, deleted),
       // A narrow token cannot see the secrets that a pattern is meant to protect.
-      ...(flags.exclude && !isFiltered
-        ? idleExcludes(flags.exclude, converted, raw.excluded, keys.map(nameOf))
+      ...(flags.exclude && !isFiltered ? idleExcludes(flags.exclude, converted, raw.excluded, stored) : []),
+      ...(flags.spring && flags.exclude
+        ? misleadingExcludes(flags.exclude, converted, {
+            excludedFiles: raw.excluded,
+            stored,
+            deleted,
+            prunes: !!flags.prune,
+          })
         : []),
       ...(flags.spring && !flags.prune
         ? leftoverItems(

@@ -12,6 +12,7 @@ import type { AgentApi } from '../agent-api.ts'
 import { baseline, instancesOf, warnOfShortGrace, watchHealth, type WantedService } from './health.ts'
 import { exit, refusal, type KeyCall } from './report.ts'
 import { isAnonymous, reasonOf, rowsOf, sender, type Sender } from './requests.ts'
+import type { Reviewed } from './review.ts'
 import { describeFailure, listed, namesOf, write, type writeFlags } from './write.ts'
 
 export const verifyFlags = {
@@ -73,7 +74,7 @@ export async function checkHealth({ api, report }: KeyCall, { services }: Verifi
 export async function writeAndVerify(
   call: KeyCall<typeof writeFlags>,
   prefix: string,
-  edits: readonly Edit[],
+  { edits, emptied }: Reviewed,
   wanted: Verification,
 ): Promise<number> {
   const { api, report } = call
@@ -85,7 +86,7 @@ export async function writeAndVerify(
   const grace = formatDurationMs(wanted.graceMs)
   try {
     const result = await watchHealth(call, start, wanted, stop)
-    if (result.kind === 'passed') return await confirm(call, change, wanted, stop)
+    if (result.kind === 'passed') return await confirm(call, change, emptied, wanted, stop)
     const { service, min } = result.cause
     if (result.kind === 'unreadable')
       throw new Error(`The health of ${service} could not be read for ${grace}`)
@@ -137,6 +138,7 @@ async function rollBack({ api, report }: KeyCall, { edits, index }: Applied, und
 async function confirm(
   { api, report }: KeyCall,
   { edits, index }: Applied,
+  emptied: readonly string[],
   wanted: Verification,
   stop: AbortSignal,
 ): Promise<number> {
@@ -155,6 +157,12 @@ async function confirm(
       `Consumers of ${listed(partlyListed)} may be missing, because an agent did not report them or ACLs hide their nodes.`,
     )
   Object.assign(report.fields, { Consumers: receivers, Outdated: outdated, Unread: unread })
+  // Spring's watch discards the 404 of an empty context. The instance counts as a receiver, stays healthy on
+  // its old values, and may fail at its next start.
+  if (emptied.length > 0)
+    throw new Error(
+      `The change empties ${listed(emptied)}, which Spring ignores until a restart, so health proves nothing; restart one instance and check it`,
+    )
   const gaps = [
     ...(unread.length > 0 ? [`Nobody is known to have read ${listed(unread)} since the change`] : []),
     ...(outdated > 0 ? [`${counted(outdated, 'consumer')} ${outdated === 1 ? 'is' : 'are'} outdated`] : []),

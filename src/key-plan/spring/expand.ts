@@ -18,7 +18,23 @@ export interface SpringKey {
   readonly name: string
   readonly value: Uint8Array
   readonly mistake?: Fault
+  readonly spring?: SpringPlace
 }
+
+/** Where a property belongs in its repository. */
+export interface SpringPlace {
+  /** With the folders before it. */
+  readonly application: string
+  /** Empty if the property always applies. */
+  readonly profile: string
+  /** The file's name has the profile, not only one of its documents. */
+  readonly isInProfileFile: boolean
+  /** As Spring names it. */
+  readonly property: string
+}
+
+/** Parsing 6 MB of YAML took more than 18 seconds and 830 MB, before any limit on its keys could apply. */
+const yamlBytesMax = 2 ** 20
 
 /** The API returns an empty value as null. Spring takes that for absent, so the application's default would apply. */
 const emptyPlaceholder = '${proconsul.empty:}'
@@ -26,6 +42,8 @@ const readOnlyFromFiles = /^spring\.(?:profiles\.(?:active|include|default|group
 
 export async function expandForSpring(file: SpringFile, prefix: string): Promise<SpringKey[] | Fault> {
   const { value, format } = file
+  if (format === 'yaml' && value.length > yamlBytesMax)
+    return { code: 'too-large-to-expand', detail: `${value.length} bytes, more than ${yamlBytesMax}` }
   const decoded = decode(value)
   const isLatin1 = format === 'properties' && typeof decoded !== 'string' && decoded.code === 'not-utf8'
   const text = isLatin1 ? withLf(Array.from(value, (byte) => String.fromCharCode(byte)).join('')) : decoded
@@ -45,6 +63,12 @@ export async function expandForSpring(file: SpringFile, prefix: string): Promise
       return [...settings.values()].flat().map((property) => ({
         name: context + pathOf(property, prefix + context),
         value: bytesOf(property.text || emptyPlaceholder),
+        spring: {
+          application: file.application,
+          profile,
+          isInProfileFile: !!file.profile,
+          property: property.name,
+        },
         ...(readOnlyFromFiles.test(property.name) && {
           mistake: { code: 'ignored-in-keys' as const, detail: settingOf(property.name) },
         }),
@@ -93,7 +117,7 @@ function byProfile(documents: readonly SpringDocument[], fileProfile = ''): Map<
   return all
 }
 
-const isCondition = ({ name }: SpringProperty): boolean =>
+export const isCondition = ({ name }: Pick<SpringProperty, 'name'>): boolean =>
   /^spring\.(?:config\.activate\.|profiles$)/.test(settingOf(name))
 
 /** Each of them gets its own copy of the document. */

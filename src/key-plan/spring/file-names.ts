@@ -46,3 +46,6 @@ export const endsWithProfile = (stem: string): boolean =>
 
 /** The names that a key would have if it were named after its file: `shop,prod/a` is from `shop-prod` or `shop`. */
 export const namesByFile = (key: string): string[] => [key, key.replace(',', '-'), key.replace(/,[^/]*/, '')]
+
+/** With its final slash, or empty at the top. */
+export const folderOf = (name: string): string => name.slice(0, name.lastIndexOf('/') + 1)

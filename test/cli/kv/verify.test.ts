@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { jsonReply, textReply } from '../../../src/api/replies.ts'
 import type { ApiReply } from '../../../src/ports/request.ts'
-import { atWrite, keyWorld, lostLeader, numbered, saying, type Interceptor } from './world.ts'
+import { atWrite, keyWorld, lostLeader, numbered, saying, type Files, type Interceptor } from './world.ts'
 
 const stored = { a: 'good', old: '1' }
 const bad = { a: 'bad', new: '1' }
@@ -296,3 +296,18 @@ test.each([
     })
   },
 )
+
+test.each<[string, string[], Files, emptied?: string]>([
+  ['the last key of a profile', ['shop,prod/db/url'], {}, 'shop,prod/'],
+  ['the last shared key', ['application/url'], {}, 'application/'],
+  ['the last key of a nested context', ['team/cart/url'], { 'team/pay.yml': 'a: 1' }, 'team/cart/'],
+  ['a folder within a context', ['shop/db/url'], {}],
+  ['a key that another replaces', ['shop,prod/url'], { 'shop-prod.yml': 'b: 1' }],
+  ['the neighbour of an excluded key', ['shop,prod/url', 'shop,prod/secret'], {}],
+])('-spring verifies a deletion unless it empties a context: %s', async (_, keys, files, emptied) => {
+  const { world } = await shopWorld()
+  for (const key of ['shop/a', ...keys]) await world.ask(`PUT /v1/kv/p/${key}`, '1')
+  const outcome = await world.from(`${verify} -spring -exclude=secret`, { 'shop.yml': 'a: 1', ...files })
+  expect(outcome).toMatchObject(emptied ? saying(5, `empties p/${emptied}, which Spring`) : { code: 0 })
+  expect(Object.keys(world.keys())).not.toContain(keys[0])
+})

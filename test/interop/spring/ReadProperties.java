@@ -3,12 +3,14 @@ import java.io.File;
 import java.util.*;
 import org.springframework.boot.DefaultBootstrapContext;
 import org.springframework.boot.context.config.ConfigDataEnvironmentPostProcessor;
+import org.springframework.boot.context.properties.bind.*;
 import org.springframework.boot.convert.ApplicationConversionService;
 import org.springframework.core.env.*;
 
 /**
  * Loads configuration as a starting application does. The first file has a list of settings, each saying where to
- * load from. The second file gets a list with the properties of each, or with the error.
+ * load from. The second file gets a list with the properties of each, or with the error. If the setting
+ * `bind` lists names, it gets only those, as a bean would: in any spelling, and each list from one source.
  */
 public class ReadProperties {
   public static void main(String[] files) throws Exception {
@@ -32,6 +34,13 @@ public class ReadProperties {
     ConfigDataEnvironmentPostProcessor.applyTo(environment, null, new DefaultBootstrapContext());
     environment.getPropertySources().remove("settings");
     var properties = new TreeMap<String, String>();
+    if (settings.get("bind") instanceof List<?> names) {
+      var binder = Binder.get(environment);
+      for (var name : names)
+        binder.bind((String) name, Bindable.listOf(String.class))
+            .ifBound(items -> properties.put((String) name, String.join(",", items)));
+      return properties;
+    }
     for (var source : environment.getPropertySources())
       if (source instanceof EnumerablePropertySource<?> listed)
         for (var name : listed.getPropertyNames())

@@ -52,7 +52,10 @@ export const cores: Readonly<Record<string, Core>> = {
     sources: ['key-plan/*'],
     tests: ['key-plan/{delivery,files,plan,shell-pattern}', 'cli/kv/*', 'ui/formats'],
   },
-  spring: { sources: ['key-plan/spring/*'], tests: ['key-plan/spring'] },
+  spring: {
+    sources: ['key-plan/spring/*'],
+    tests: ['key-plan/spring', 'cli/kv/{spring-repositories,verify}'],
+  },
   namespaces: {
     sources: ['state/namespaces/*', 'namespaces/api/{named,select,rules,json}'],
     tests: ['namespaces/*'],
