@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import { ConditionReporter } from '../../src/agent/telemetry/condition-reporter.ts'
 import { Conditions } from '../../src/agent/telemetry/conditions.ts'
 import { emptyReply } from '../../src/api/replies.ts'
+import type { ConditionCode } from '../../src/base/condition.ts'
 import { silentLogger } from '../../src/base/logger.ts'
 import { silentMetrics } from '../../src/base/metrics.ts'
 import { decodeReport, reportRequest } from '../../src/ports/condition-report.ts'
@@ -25,7 +26,8 @@ test('a condition in two namespaces is logged for each, and reported once with b
   ])
 })
 
-test('each namespace has a grace period of its own', async () => {
+function reporting(code: ConditionCode) {
+  const leader = { status: 200 }
   const clock = new ManualClock()
   let reported: readonly string[] = []
   const reporter = new ConditionReporter({
@@ -33,17 +35,32 @@ test('each namespace has a grace period of its own', async () => {
     clock,
     async ask({ body }) {
       reported = decodeReport(body).flatMap(({ parts = [] }) => parts.map(({ namespace }) => namespace))
-      return emptyReply
+      return { ...emptyReply, status: leader.status }
     },
   })
   const after = async (seconds: number, ...names: string[]): Promise<readonly string[]> => {
     for (let passed = 0; passed < seconds; passed += 2) {
-      reporter.update(names.map((namespace) => ({ code: 'namespace-full', message: '', namespace })))
+      reporter.update(names.map((namespace) => ({ code, message: '', namespace })))
       await new Promise(setImmediate)
       clock.advance(2_000)
     }
     return reported
   }
+  return { leader, after }
+}
+
+test('what an outage causes in prod must outlast it, even if dev has reported the same before', async () => {
+  const { leader, after } = reporting('cache-outdated')
+  await after(40, 'dev')
+  leader.status = 500
+  await after(60, 'dev', 'prod')
+  leader.status = 200
+  expect(await after(20, 'dev', 'prod')).toEqual(['dev'])
+  expect(await after(30, 'dev', 'prod')).toEqual(['dev', 'prod'])
+})
+
+test('each namespace has a grace period of its own', async () => {
+  const { after } = reporting('namespace-full')
   expect(await after(40, 'dev')).toEqual(['dev'])
   expect(await after(20, 'dev', 'prod')).toEqual(['dev'])
   expect(await after(20, 'dev', 'prod')).toEqual(['dev', 'prod'])
