@@ -51,3 +51,12 @@ test('refusals raise a condition for five minutes, which names the last few addr
   time.ms += 1
   expect(limit.conditions()).toEqual([])
 })
+
+test('an address that is refused again stays among those named', () => {
+  const { limit } = limitWith(1)
+  for (const last of [0, 1, 2, 3, 4, 0, 5]) {
+    limit.connections.begin(`10.0.0.${last}`)
+    limit.connections.begin(`10.0.0.${last}`)
+  }
+  expect(limit.conditions()[0]?.message).toContain('from 10.0.0.0 (limit 1), 10.0.0.2 ')
+})

@@ -183,6 +183,7 @@ test.each([
   ['in the other order', ['shop', 'auth'], 21_500, [21_500, 21_501]],
   ['after those of a new proxy', ['new', 'shop', 'auth'], 21_500, [21_500, 21_501]],
   ['and only the port outside a new range moves', ['auth', 'shop'], 21_501, [21_502, 21_501]],
+  ['and only the port above a new range moves', ['auth', 'shop'], 21_491, [21_500, 21_491]],
 ])('exposed checks keep their ports in a restart: defaults arrive %s', async (_, order, min, ports) => {
   const dataDir = mkdtempSync(join(tmpdir(), 'proconsul-sidecars-'))
   onTestFinished(() => rmSync(dataDir, { recursive: true }))
@@ -193,7 +194,7 @@ test.each([
     await Promise.all([first.register({}, checks, '', name), first.answerFor(name, exposing)])
   await first.stop()
 
-  const { agent, answerFor, register, stop } = await start(dataDir, { min, max: 21_509 })
+  const { agent, answerFor, register, stop } = await start(dataDir, { min, max: min + 9 })
   for (const name of order) {
     if (name === 'new') void register({}, checks, '', name)
     await answerFor(name, exposing)
