@@ -1,4 +1,4 @@
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
@@ -178,4 +178,14 @@ test.each<[string, Record<string, number>, number[]]>([
   expect(Object.keys(after).map((name) => agent.services().get(`${name}-sidecar-proxy`)?.port)).toEqual(ports)
   await running.pop()?.stop()
   expect(readdirSync(join(dataDir, 'sidecar-ports'))).toHaveLength(ports.length)
+})
+
+test('ports are saved once their directory can be created, if that failed at the start', async () => {
+  const folder = join(dataDir, 'sidecar-ports')
+  writeFileSync(folder, '')
+  const agent = await start(sidecarsAt({ a: 0 }))
+  rmSync(folder)
+  await reload(agent, sidecarsAt({ a: 0, b: 0 }))
+  await running.pop()?.stop()
+  expect(readdirSync(folder)).toHaveLength(2)
 })

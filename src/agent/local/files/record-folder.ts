@@ -16,6 +16,8 @@ const unknown =
 export class RecordFolder {
   /** Whether `load` had to create the directory. */
   wasAbsent = false
+  /** A full disk kept `load` from creating the directory. Without another attempt, writes would fail until a restart. */
+  #isMissing = false
   readonly #path: string
   readonly #log: Logger
   /** By ID: the write in progress, and the one waiting behind it. */
@@ -39,7 +41,7 @@ export class RecordFolder {
    * wrote them.
    */
   async load<T>(decode: (json: unknown) => T | undefined): Promise<T[]> {
-    this.wasAbsent = (await mkdir(this.#path, { recursive: true, mode: 0o700 })) !== undefined
+    this.wasAbsent = await this.#create()
     const records: T[] = []
     for (const name of (await readdir(this.#path)).toSorted()) {
       if (!name.endsWith('.json')) continue
@@ -57,6 +59,14 @@ export class RecordFolder {
     // The last process may have exited between renaming a file and syncing the directory. If this fails, so will writes.
     if (records.length > 0) await syncFolder(this.#path).catch(() => this.#written.clear())
     return records
+  }
+
+  /** Returns false if the directory already exists. */
+  async #create(): Promise<boolean> {
+    this.#isMissing = true
+    const created = await mkdir(this.#path, { recursive: true, mode: 0o700 })
+    this.#isMissing = false
+    return created !== undefined
   }
 
   /** Whether there may be a file for this ID. */
@@ -116,7 +126,8 @@ export class RecordFolder {
     const text = textOf(compose())
     if (this.#holds(file, text)) return
     this.#written.delete(file)
-    await fileWrites.run(this.#path, () => {
+    await fileWrites.run(this.#path, async () => {
+      if (this.#isMissing) await this.#create()
       this.#existing.add(file)
       return text === undefined ? rm(file, { force: true }) : replaceFile(file, text)
     })

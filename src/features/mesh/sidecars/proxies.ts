@@ -34,7 +34,7 @@ export async function completeProxies(
   const saved = new SavedDefaults(config.dataDir, log)
   const ports = new SavedPorts(config.dataDir, log)
   const exists = (id: string): boolean => local.services().has(id)
-  await Promise.all([saved.load(exists), ports.load(exists)])
+  await Promise.all([saved.load(exists), ports.load(local)])
   const exposed = new ExposedChecks(settingsOf(config, sidecarSettings).exposePorts, ports)
   const replicas = new SharedReplicas(createFollow({ ...tools, handler: catalog }), log)
   const proxies = new Proxies({ local, saved, exposed, replicas, log })

@@ -4,6 +4,7 @@
  */
 import { join } from 'node:path'
 import { RecordFolder } from '../../../agent/local/files/record-folder.ts'
+import type { LocalServices } from '../../../agent/local/local-services.ts'
 import { fileWrites } from '../../../base/files/write-queue.ts'
 import type { Logger } from '../../../base/logger.ts'
 import { membersOf, text } from '../../../records/decode.ts'
@@ -21,8 +22,11 @@ export class SavedPorts {
     this.#log = log
   }
 
-  /** Deletes the files of proxies that are gone. */
-  async load(exists: (proxyId: string) => boolean): Promise<void> {
+  /**
+   * Forgets proxies that are gone, and checks that their service no longer has. A check may have moved to
+   * another service while the agent was down, and its former proxy would keep the new one from exposing it.
+   */
+  async load(local: Pick<LocalServices, 'services' | 'heldChecksOf'>): Promise<void> {
     const records = await this.#folder?.load(membersOf).catch((error: unknown) => {
       this.#log.warn('cannot read the saved ports of exposed checks, so they may change', { error })
       return []
@@ -32,7 +36,9 @@ export class SavedPorts {
         Number.isInteger(each[1]),
       )
       this.#byProxy.set(text(ID), new Map(ports))
-      if (!exists(text(ID))) this.set(text(ID), new Map())
+      const destination = local.services().get(text(ID))?.proxy?.destinationServiceId
+      const checks = destination ? local.heldChecksOf(destination) : []
+      this.set(text(ID), new Map(ports.filter(([id]) => checks.some(({ data }) => data.id === id))))
     }
   }
 

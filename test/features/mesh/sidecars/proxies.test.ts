@@ -28,7 +28,7 @@ async function start(dataDir?: string, range = { min: 21_500, max: 21_501 }) {
   const saved = new SavedDefaults(dataDir, log)
   await saved.load((each) => agent.services().has(each))
   const ports = new SavedPorts(dataDir, log)
-  await ports.load((each) => agent.services().has(each))
+  await ports.load(agent)
   const exposed = new ExposedChecks(range, ports)
   const followMonitor = new AgentFollowMonitor(clock)
   const proxies = new Proxies({
@@ -203,6 +203,24 @@ test.each([
   for (const name of order) await agent.deregisterService(name)
   await stop()
   expect(readdirSync(join(dataDir, 'exposed-ports'))).toEqual([])
+})
+
+test('a check is exposed although its port was saved for the proxy of another service', async () => {
+  const dataDir = mkdtempSync(join(tmpdir(), 'proconsul-sidecars-'))
+  onTestFinished(() => rmSync(dataDir, { recursive: true }))
+  const checks = [{ HTTP: 'http://127.0.0.1:81/', Interval: '1h' }]
+  const first = await start(dataDir)
+  for (const name of ['auth', 'shop'])
+    await Promise.all([first.register({}, checks, '', name), first.answerFor(name, {})])
+  await first.stop()
+  const ports = new SavedPorts(dataDir, log)
+  ports.set('shop-sidecar-proxy', new Map([['service:auth', 21_501]]))
+  await ports.idle()
+
+  const { agent, answerFor, stop } = await start(dataDir)
+  await answerFor('auth', { Expose: { Checks: true } })
+  expect(agent.table.exposedPort('service:auth')).toBe(21_500)
+  await stop()
 })
 
 test('a refused token of a registration raises a condition with the proxy and the remedy, which ends it', async () => {
