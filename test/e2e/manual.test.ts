@@ -165,7 +165,9 @@ test.skipIf(!isReady)('docs/mesh.md', async () => {
   // The cluster of docs/first-cluster.md stands in for the page's own agent.
   const typed = examplesOf('docs/mesh.md').filter(({ command }) => command !== 'proconsul agent -dev')
   const examples = typed.map((example) => {
-    return { ...example, command: example.command.replaceAll('127.0.0.1', '127.0.0.5') }
+    // On a busy machine, starting the proxies uses up the retries that are meant for their first health check.
+    const command = example.command.replace('--retry 20', `--retry ${timeoutMs / 1_000}`)
+    return { ...example, command: command.replaceAll('127.0.0.1', '127.0.0.5') }
   })
   // Its proxies need the registrations before them, and the calls after them need the proxies.
   const [first, last] = [examples.findIndex(staysOn), examples.findLastIndex(staysOn)]
