@@ -3,6 +3,7 @@ import { stopAll, type Stop } from '../base/stop.ts'
 import type { Joiners } from '../agent/membership/join-cluster.ts'
 import { outdatedHealth } from '../agent/membership/outdated-health.ts'
 import type { Pools } from '../agent/membership/pools.ts'
+import { SyncRequestPacer } from '../agent/membership/sync-request-pacer.ts'
 import { besideTag, clusterTag, foundedTag, publishTag, yieldsTag } from '../agent/membership/tags.ts'
 import type { Network } from '../agent/network.ts'
 import type { AgentConfig } from '../config/config.ts'
@@ -14,6 +15,7 @@ import { metadataTopic, type StateReader } from '../state/index.ts'
 import type { BootstrapSnapshot } from './bootstrap-snapshot/bootstrap-snapshot.ts'
 import { coreLeaderTasks, whileLeader, type LeaderParts } from './leader/leader.ts'
 import { TaskLoop, type Repeat } from './leader/task-loop.ts'
+import { WriteBudget } from './leader/write-budget.ts'
 import { gatherNeighbours } from './neighbours.ts'
 import { withOwnMembers } from './own-members.ts'
 import { handoverTask } from './quota/handover.ts'
@@ -83,7 +85,16 @@ export function startTasks(parts: TaskParts, features: readonly ServerTasks[]): 
   const repair = new GossipRepair({ raft, servers, pool, clock, joiner: joiners.lan })
   parts.conditions.add(() => repair.conditions())
   const [{ expectsAgents }, { isGossipReliable }] = [snapshot, repair]
-  const shared = { raft, autopilot, pool: ownPool, clock, expectsAgents, isGossipReliable }
+  const shared = {
+    raft,
+    autopilot,
+    pool: ownPool,
+    clock,
+    expectsAgents,
+    isGossipReliable,
+    writeBudget: new WriteBudget(clock),
+    syncRequestPacer: new SyncRequestPacer(clock),
+  }
   const leaderTasks = [
     ...coreLeaderTasks(
       { ...shared, registry, sessions: registry.sessions, repeat, log },

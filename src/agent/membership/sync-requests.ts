@@ -8,6 +8,7 @@ import { invariant } from '../../base/invariant.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Stop } from '../../base/stop.ts'
 import type { GossipPool } from '../../gossip/index.ts'
+import type { RequestQueue, SyncRequestPacer } from './sync-request-pacer.ts'
 
 /** Proconsul-only tag: the hash of a secret with which this process can sync without a token. Agents that have it send an inventory. */
 export const processTag = 'process'
@@ -16,8 +17,6 @@ export const processTagOf = (secret: string): string => hash('sha256', secret, '
 const syncQuery = 'proconsul:sync'
 const payload = Buffer.alloc(0)
 
-/** Together these limit the burst of reads after a mass return, to 2,000 agents a second. */
-const [batchMax, batchEveryMs] = [100, 50]
 /** How long an answer may take, and the minimum interval between two requests to one agent. */
 const timeoutMs = 1_000
 /** Packets get lost, and an agent that has just joined may still be loading its registrations. */
@@ -38,17 +37,21 @@ export function onSyncRequest(
 
 interface RequestParts {
   readonly pool: Pick<GossipPool, 'query' | 'member'>
+  readonly pacer: SyncRequestPacer
   readonly clock: Clock
   readonly log: Logger
 }
 
-export class SyncRequests {
+interface Request {
+  attemptsLeft: number
+}
+
+export class SyncRequests implements RequestQueue {
   readonly #parts: RequestParts
   /** The remaining attempts by member name, until an answer arrives. */
-  readonly #waiting = new Map<string, { attemptsLeft: number }>()
+  readonly #waiting = new Map<string, Request>()
   /** When each member may be asked again. Oldest first. */
   readonly #pausedUntilMs = new Map<string, number>()
-  #cancelBatch: Stop | undefined
   #isStopped = false
 
   constructor(parts: RequestParts) {
@@ -58,26 +61,37 @@ export class SyncRequests {
   add(node: string): void {
     if (this.#isStopped) return
     this.#waiting.set(node, { attemptsLeft: attemptsMax })
-    if (!this.#cancelBatch) this.#send()
+    this.#parts.pacer.add(this)
   }
 
   stop(): void {
     this.#isStopped = true
-    this.#cancelBatch?.()
+    this.#parts.pacer.remove(this)
   }
 
-  #send(): void {
-    const { clock } = this.#parts
+  get isEmpty(): boolean {
+    return this.#waiting.size === 0
+  }
+
+  due(): Iterator<string> {
+    const nowMs = this.#parts.clock.nowMs()
+    for (const [node, untilMs] of this.#pausedUntilMs) {
+      if (untilMs > nowMs) break
+      this.#pausedUntilMs.delete(node)
+    }
+    return this.#waiting.keys().filter((node) => !this.#pausedUntilMs.has(node))
+  }
+
+  ask(nodes: readonly string[]): void {
     invariant(!this.#isStopped, 'a former leader sends no queries to agents')
-    this.#cancelBatch = this.#waiting.size > 0 ? clock.after(batchEveryMs, () => this.#send()) : undefined
-    const due = Map.groupBy(
-      this.#takeDue(clock.nowMs()),
+    const batches = Map.groupBy(
+      nodes.map((node) => [node, this.#takeAttempt(node)] as const),
       ([, { attemptsLeft }]) => attemptsLeft === attemptsMax - tcpAttempt,
     )
-    for (const [overTcp, batch] of due) this.#ask(new Map(batch), overTcp)
+    for (const [overTcp, batch] of batches) this.#query(new Map(batch), overTcp)
   }
 
-  #ask(batch: ReadonlyMap<string, object>, overTcp: boolean): void {
+  #query(batch: ReadonlyMap<string, object>, overTcp: boolean): void {
     const { pool, log } = this.#parts
     const directTo = [...batch.keys()].flatMap((node) => pool.member(node) ?? [])
     if (directTo.length === 0) return
@@ -90,22 +104,12 @@ export class SyncRequests {
       .catch((error: unknown) => log.warn('could not ask agents to sync their nodes', { error }))
   }
 
-  #takeDue(nowMs: number): readonly (readonly [string, { readonly attemptsLeft: number }])[] {
-    for (const [node, untilMs] of this.#pausedUntilMs) {
-      if (untilMs > nowMs) break
-      this.#pausedUntilMs.delete(node)
-    }
-    const due = this.#waiting
-      .entries()
-      .filter(([node]) => !this.#pausedUntilMs.has(node))
-      .take(batchMax)
-      .toArray()
-    for (const [node, request] of due) {
-      this.#pausedUntilMs.set(node, nowMs + timeoutMs)
-      // Further attempts queue behind the first attempts of others.
-      this.#waiting.delete(node)
-      if (--request.attemptsLeft > 0) this.#waiting.set(node, request)
-    }
-    return due
+  #takeAttempt(node: string): Request {
+    const request = this.#waiting.get(node) as Request
+    this.#pausedUntilMs.set(node, this.#parts.clock.nowMs() + timeoutMs)
+    // Further attempts queue behind the first attempts of others.
+    this.#waiting.delete(node)
+    if (--request.attemptsLeft > 0) this.#waiting.set(node, request)
+    return request
   }
 }

@@ -49,7 +49,7 @@ export interface ServedNamespace<Api> {
   stopTasks?: Stop | undefined
 }
 
-/** Enough for all attempts of a sync request, even with thousands of hosts. */
+/** Enough for all attempts of a sync request, even with thousands of hosts, if one namespace has the whole rate. */
 const notifyMs = 15_000
 
 export class ServerNamespaces<Api extends NamespaceApi> implements Namespaces {
@@ -121,14 +121,19 @@ export class ServerNamespaces<Api extends NamespaceApi> implements Namespaces {
       return [name, known?.registry.state === store ? known : this.#serve(store, root)] as const
     })
     this.#served = new Map(current)
+    // A restore affects all namespaces at once, and they share one rate of sync requests.
+    const notifyAllMs = notifyMs * new Set([...before.values(), ...this.#served.values()]).size
     for (const [name, served] of before) {
       // The report makes a changed limit apply to the next write.
       if (this.get(name) === served) served.registry.quota.report()
-      else this.#close(served)
+      else {
+        close(served)
+        this.#notifyHosts(served, notifyAllMs)
+      }
     }
     for (const served of this.#served.values()) {
       const { restores } = served.registry.state
-      if (served.restores !== restores) this.#notifyHosts(served)
+      if (served.restores !== restores) this.#notifyHosts(served, notifyAllMs)
       served.restores = restores
     }
     this.#changes.notify()
@@ -156,19 +161,11 @@ export class ServerNamespaces<Api extends NamespaceApi> implements Namespaces {
     return served
   }
 
-  #close(served: ServedNamespace<Api>): void {
-    served.lifetime.cancel()
-    stopTasks(served)
-    // An API that is still opening adds more gauges and conditions.
-    void served.opened.then(() => served.scope.shutdown.run())
-    this.#notifyHosts(served)
-  }
-
-  #notifyHosts(served: ServedNamespace<Api>): void {
+  #notifyHosts(served: ServedNamespace<Api>, withinMs: number): void {
     if (!this.#shared) return
     const end: Stop = stopAll([
       notifyHosts(this.#shared, served),
-      this.#parts.registryParts.tools.clock.after(notifyMs, () => end()),
+      this.#parts.registryParts.tools.clock.after(withinMs, () => end()),
       this.#running.onCancel(() => end()),
     ])
   }
@@ -179,6 +176,13 @@ export class ServerNamespaces<Api extends NamespaceApi> implements Namespaces {
     const versionLimits = this.#parts.config.limits.versions
     served.stopTasks = startNamespaceTasks({ ...this.#shared, registry, scope, versionLimits }, api.tasks)
   }
+}
+
+function close(served: ServedNamespace<unknown>): void {
+  served.lifetime.cancel()
+  stopTasks(served)
+  // An API that is still opening adds more gauges and conditions.
+  void served.opened.then(() => served.scope.shutdown.run())
 }
 
 function stopTasks(served: ServedNamespace<unknown>): void {

@@ -45,7 +45,12 @@ export function notifyHosts(
   { registry, scope }: Pick<TaskParts, 'registry' | 'scope'>,
 ): Stop {
   const pool = membersIn(registry, leader.pool)
-  const requests = new SyncRequests({ pool, clock: leader.clock, log: scope.tools.log })
+  const requests = new SyncRequests({
+    pool,
+    pacer: leader.syncRequestPacer,
+    clock: leader.clock,
+    log: scope.tools.log,
+  })
   if (leader.raft.status().role === 'leader')
     for (const { name, status } of pool.members()) if (status === 'alive') requests.add(name)
   return () => requests.stop()

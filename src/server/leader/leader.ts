@@ -5,6 +5,7 @@ import { stopAll, type Stop } from '../../base/stop.ts'
 import type { GossipPool } from '../../gossip/index.ts'
 import type { RaftServer, RaftStatus } from '../../raft/index.ts'
 import { metadataTopic, type StateReader, type VersionLimits } from '../../state/index.ts'
+import type { SyncRequestPacer } from '../../agent/membership/sync-request-pacer.ts'
 import { announceLeader } from '../../agent/membership/user-events.ts'
 import type { Autopilot } from '../raft-group/autopilot.ts'
 import type { ServerRegistry } from '../registry.ts'
@@ -16,6 +17,7 @@ import { CatalogReconciler, type CatalogMembers } from './reconcile.ts'
 import type { SessionKeeper } from './session-keeper.ts'
 import type { Repeat } from './task-loop.ts'
 import { limitVersions } from './version-limits.ts'
+import type { WriteBudget } from './write-budget.ts'
 
 /** Starts when this server has become the leader and has applied its log. */
 export type LeaderDuty = () => Stop
@@ -44,6 +46,9 @@ export interface LeaderParts {
   readonly autopilot: Autopilot
   readonly sessions: SessionKeeper
   readonly pool: GossipPool
+  /** All namespaces of a server share these two. */
+  readonly writeBudget: WriteBudget
+  readonly syncRequestPacer: SyncRequestPacer
   readonly expectsAgents: () => boolean
   readonly isGossipReliable: () => boolean
   readonly repeat: Repeat

@@ -7,6 +7,7 @@ import { stopAll, type Stop } from '../../base/stop.ts'
 import type { GossipPool, MemberEvent, PoolMember } from '../../gossip/index.ts'
 import type { Registry } from '../../ports/registry.ts'
 import type { RaftServer } from '../../raft/index.ts'
+import type { SyncRequestPacer } from '../../agent/membership/sync-request-pacer.ts'
 import { SyncRequests } from '../../agent/membership/sync-requests.ts'
 import { releaseTag, serverOf } from '../../agent/membership/tags.ts'
 import type { Autopilot } from '../raft-group/autopilot.ts'
@@ -23,6 +24,7 @@ import { fullPassMs, type Job, type Pass } from './passes.ts'
 import { ReturningNodes } from './returning-nodes.ts'
 import { MemberIndex } from './member-index.ts'
 import type { SyncTickets } from './sync-tickets.ts'
+import type { WriteBudget } from './write-budget.ts'
 
 export type CatalogMembers = Pick<
   GossipPool,
@@ -31,12 +33,14 @@ export type CatalogMembers = Pick<
 
 interface ReconcilerParts {
   readonly raft: Pick<RaftServer, 'status'>
-  readonly registry: Pick<Registry, 'state' | 'write'> & {
+  readonly registry: Pick<Registry, 'state' | 'write' | 'namespace'> & {
     readonly foreignChanges: Listeners<[node: string]>
     readonly agentSync: Pick<SyncTickets, 'inventories' | 'voidTicket' | 'noteNodeId'>
   }
   readonly autopilot: Pick<Autopilot, 'settings'>
   readonly pool: CatalogMembers
+  readonly writeBudget: WriteBudget
+  readonly syncRequestPacer: SyncRequestPacer
   /** True while client agents are still finding the servers of a cluster that was set up again. */
   readonly expectsAgents?: () => boolean
   /** While gossip is unreliable, no node is marked as failed or removed for being unknown. */
@@ -46,8 +50,6 @@ interface ReconcilerParts {
 }
 
 const postponeMs = 2_000
-/** Members whose writes are in flight together, so that thousands of returning hosts share their commits. */
-const batchMax = 128
 
 /** Lives for one leader term. It notifies each agent whose node it has brought back, or whose entries others have changed. */
 export class CatalogReconciler implements Job {
@@ -73,7 +75,8 @@ export class CatalogReconciler implements Job {
   constructor(parts: ReconcilerParts) {
     this.#parts = parts
     this.#informedSinceMs = parts.clock.nowMs()
-    this.#syncRequests = new SyncRequests(parts)
+    const { pool, syncRequestPacer: pacer, clock, log } = parts
+    this.#syncRequests = new SyncRequests({ pool, pacer, clock, log })
     const onDue = (name: string): void => {
       this.#pending.add(name)
       this.#wake()
@@ -120,29 +123,33 @@ export class CatalogReconciler implements Job {
   }
 
   async run(pass: Pass): Promise<void> {
-    const { registry, clock } = this.#parts
+    const { registry, writeBudget, clock } = this.#parts
     // Clients treat a server in the catalog as a sign that the cluster is ready. Writing the initial records triggers another pass.
     if (!isFounded(registry.state)) return
-    if (pass.isFull) this.#addAll()
+    let addsAll = pass.isFull
+    const startBatch = (membersMax: number): readonly Promise<void>[] => {
+      // The term may have ended while this namespace waited for its turn.
+      if (pass.isStopped()) return []
+      if (addsAll) this.#addAll()
+      addsAll = false
+      return this.#takeBatch(membersMax).map((name) => this.#reconcile(name, pass))
+    }
     const slice = new TimeSlice(clock)
     // Includes members that are added during the loop.
-    while (this.#pending.size > 0 && !pass.isStopped()) {
-      const batch = this.#takeBatch().map((name) => this.#reconcile(name, pass))
-      // Passes must not overlap, even if one write fails.
-      await Promise.allSettled(batch)
-      await Promise.all(batch)
+    while ((addsAll || this.#pending.size > 0) && !pass.isStopped()) {
+      await writeBudget.run(registry.namespace, startBatch)
       if (slice.isUsedUp) await slice.renew()
     }
   }
 
   /** Writes for the same name or node ID depend on each other, so they go into different batches. */
-  #takeBatch(): readonly string[] {
+  #takeBatch(membersMax: number): readonly string[] {
     const { catalog } = this.#parts.registry.state
     const batch: string[] = []
     const taken = new Set<string | undefined>()
     for (const name of this.#pending) {
       const keys = [name.toLowerCase(), this.#members.get(name)?.tags['id'], catalog.nodeRecord(name)?.id]
-      if (batch.length === batchMax || keys.some((key) => key && taken.has(key))) break
+      if (batch.length === membersMax || keys.some((key) => key && taken.has(key))) break
       for (const key of keys) taken.add(key)
       this.#pending.delete(name)
       batch.push(name)

@@ -12,6 +12,7 @@ import { Cache } from '../../../src/features/cache/client/cache.ts'
 import { OwnNode } from '../../../src/features/cache/client/own/own-node.ts'
 import { CachedReads } from '../../../src/features/cache/client/reads.ts'
 import { cacheRoutes } from '../../../src/features/cache/routes.ts'
+import { Pacer } from '../../../src/features/cache/server/pacer.ts'
 import { Publisher } from '../../../src/features/cache/server/publisher.ts'
 import { meshCatalogHandlers } from '../../../src/features/mesh/catalog/server.ts'
 import * as overrideHandlers from '../../../src/features/overrides/handlers.ts'
@@ -35,7 +36,7 @@ export class TestServer {
   constructor(clock: ManualClock, access?: AccessControl) {
     const metrics = { ...silentMetrics, gauge: this.gauges.set.bind(this.gauges) }
     const cacheHandlers: typeof queryHandlers = (core) =>
-      bindFeatureRoutes(cacheRoutes, undefined, new Publisher(core, metrics))
+      bindFeatureRoutes(cacheRoutes, undefined, new Publisher(core, metrics, new Pacer(clock, () => 1)))
     const parts = { registry: this.registry, clock, random: seededRandom(1), log, metrics, access, routes }
     const overrides: typeof queryHandlers = (core) =>
       bindFeatureRoutes(overrideRoutes, overrideHandlers, core)

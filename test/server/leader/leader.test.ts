@@ -4,6 +4,8 @@ import { coreLeaderTasks, whileLeader } from '../../../src/server/leader/leader.
 import type { Autopilot } from '../../../src/server/raft-group/autopilot.ts'
 import type { ServerRegistry } from '../../../src/server/registry.ts'
 import type { SessionKeeper } from '../../../src/server/leader/session-keeper.ts'
+import { WriteBudget } from '../../../src/server/leader/write-budget.ts'
+import { SyncRequestPacer } from '../../../src/agent/membership/sync-request-pacer.ts'
 import { Listeners } from '../../../src/base/listeners.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import type { Stop } from '../../../src/base/stop.ts'
@@ -52,6 +54,8 @@ function lead(pool: FakePool, clock = new ManualClock(), expectsAgents = (): boo
     autopilot: { settings: anAutopilot() } as unknown as Autopilot,
     sessions: { task: () => ({ run: async () => {} }) } as unknown as SessionKeeper,
     pool: pool.pool,
+    writeBudget: new WriteBudget(clock),
+    syncRequestPacer: new SyncRequestPacer(clock),
     expectsAgents,
     isGossipReliable: () => isGossipReliable,
     clock,

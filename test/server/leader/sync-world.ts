@@ -1,10 +1,12 @@
 import { expect } from 'vitest'
+import { SyncRequestPacer } from '../../../src/agent/membership/sync-request-pacer.ts'
 import { processTag, processTagOf } from '../../../src/agent/membership/sync-requests.ts'
 import { Listeners } from '../../../src/base/listeners.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import type { PoolMember } from '../../../src/gossip/index.ts'
 import { CatalogReconciler } from '../../../src/server/leader/reconcile.ts'
 import { SyncTickets } from '../../../src/server/leader/sync-tickets.ts'
+import { WriteBudget } from '../../../src/server/leader/write-budget.ts'
 import type { Command } from '../../../src/state/index.ts'
 import { aCheck, aNode, anAutopilot, aService, Registry } from '../../state/builders.ts'
 import { soleLeader } from '../../support/local-registry.ts'
@@ -49,9 +51,16 @@ export class SyncWorld {
     this.tickets = new SyncTickets({ raft: this.raft, registry, member: (name) => pool.member(name) }, 0)
     this.#reconciler = new CatalogReconciler({
       raft: { status: () => expect.unreachable() },
-      registry: { ...registry, foreignChanges: new Listeners(), agentSync: this.tickets },
+      registry: {
+        ...registry,
+        namespace: undefined,
+        foreignChanges: new Listeners(),
+        agentSync: this.tickets,
+      },
       autopilot: { settings: anAutopilot() },
       pool,
+      writeBudget: new WriteBudget(this.#clock),
+      syncRequestPacer: new SyncRequestPacer(this.#clock),
       clock: this.#clock,
       log: silentLogger,
     })

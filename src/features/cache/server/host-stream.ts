@@ -59,7 +59,8 @@ export class HostStream {
 
   /** Sends the changes so far, and a confirmation. */
   wake(): void {
-    if (this.#resume) this.#parts.pacer.add(this.#resume)
+    const { pacer, context } = this.#parts
+    if (this.#resume) pacer.add(context.registry.namespace, this.#resume)
   }
 
   /** Ends the stream in its turn. The host then opens another. */
@@ -69,9 +70,10 @@ export class HostStream {
   }
 
   close(): void {
+    const { pacer, context } = this.#parts
     this.#isEnded = true
     for (const { subscription } of this.#followed.splice(0)) subscription.cancel()
-    if (this.#resume) this.#parts.pacer.remove(this.#resume)
+    if (this.#resume) pacer.remove(context.registry.namespace, this.#resume)
     this.#resume?.()
   }
 

@@ -6,49 +6,99 @@ const perPeriod = 500
 /** Raft's heartbeats use the same event loop. */
 const perTurn = 64
 
+type Send = () => void
+
+/** Undefined for `default`. */
+type Namespace = string | undefined
+
 /**
- * Lets streams send in FIFO order, at a limited rate. A stream that has to wait sends all changes from that time in one message, so more
+ * Limits the rate at which the streams of a server send. A stream that has to wait sends all changes from that time in one message, so more
  * changes make messages longer rather than more frequent.
+ *
+ * Namespaces take turns. That alone is not enough: a storm in dev uses up each period at its start, and a
+ * change in prod would then wait for the next one. So a namespace may always send its equal share of a period,
+ * and the overdraft is taken from the next period.
  */
 export class Pacer {
   readonly #clock: Clock
-  readonly #due = new Set<() => void>()
+  readonly #namespaceCount: () => number
+  /** The waiting streams of each namespace in FIFO order. The namespaces are in the order of their turns. */
+  readonly #due = new Map<Namespace, Set<Send>>()
+  readonly #sentInPeriod = new Map<Namespace, number>()
   #isScheduled = false
+  #awaitsPeriod = false
+  /** Negative after an overdraft. */
   #left = 0
+  #share = perPeriod
   #periodEndMs = Number.NEGATIVE_INFINITY
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, namespaceCount: () => number) {
     this.#clock = clock
+    this.#namespaceCount = namespaceCount
   }
 
-  add(send: () => void): void {
-    this.#due.add(send)
+  add(namespace: Namespace, send: Send): void {
+    this.#due.set(namespace, (this.#due.get(namespace) ?? new Set<Send>()).add(send))
     this.#schedule()
   }
 
-  remove(send: () => void): void {
-    this.#due.delete(send)
+  remove(namespace: Namespace, send: Send): void {
+    const due = this.#due.get(namespace)
+    if (due?.delete(send) && due.size === 0) this.#due.delete(namespace)
+  }
+
+  #maySend(namespace: Namespace): boolean {
+    return this.#left > 0 || (this.#sentInPeriod.get(namespace) ?? 0) < this.#share
   }
 
   #schedule(): void {
     if (this.#isScheduled || this.#due.size === 0) return
-    this.#isScheduled = true
-    const waitMs = this.#left > 0 ? 0 : this.#periodEndMs - this.#clock.nowMs()
-    if (waitMs > 0) this.#clock.after(waitMs, this.#release)
-    else this.#clock.soon(this.#release)
+    const mustWait = !this.#due.keys().some((namespace) => this.#maySend(namespace))
+    if (mustWait && this.#awaitsPeriod) return
+    const waitMs = mustWait ? this.#periodEndMs - this.#clock.nowMs() : 0
+    if (waitMs > 0) {
+      this.#awaitsPeriod = true
+      this.#clock.after(waitMs, this.#onPeriodEnd)
+    } else {
+      this.#isScheduled = true
+      this.#clock.soon(this.#onTurn)
+    }
   }
 
-  readonly #release = (): void => {
-    const nowMs = this.#clock.nowMs()
-    if (nowMs >= this.#periodEndMs) [this.#periodEndMs, this.#left] = [nowMs + periodMs, perPeriod]
+  readonly #onPeriodEnd = (): void => {
+    this.#awaitsPeriod = false
+    if (!this.#isScheduled) this.#release()
+  }
+
+  readonly #onTurn = (): void => {
+    this.#isScheduled = false
+    this.#release()
+  }
+
+  #release(): void {
+    this.#renewPeriod()
     let count = 0
-    for (const send of this.#due) {
-      if (this.#left === 0 || count++ === perTurn) break
-      this.#due.delete(send)
+    // A namespace that has more to send moves to the end, where this loop meets it again.
+    for (const [namespace, due] of this.#due) {
+      if (!this.#maySend(namespace)) continue
+      if (count++ === perTurn) break
+      const send = due.values().next().value as Send
+      due.delete(send)
+      this.#due.delete(namespace)
+      if (due.size > 0) this.#due.set(namespace, due)
+      this.#sentInPeriod.set(namespace, (this.#sentInPeriod.get(namespace) ?? 0) + 1)
       this.#left--
       send()
     }
-    this.#isScheduled = false
     this.#schedule()
+  }
+
+  #renewPeriod(): void {
+    const nowMs = this.#clock.nowMs()
+    if (nowMs < this.#periodEndMs) return
+    this.#periodEndMs = nowMs + periodMs
+    this.#left = perPeriod + Math.min(0, this.#left)
+    this.#share = Math.floor(perPeriod / this.#namespaceCount())
+    this.#sentInPeriod.clear()
   }
 }

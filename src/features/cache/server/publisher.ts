@@ -1,4 +1,4 @@
-/** Serves the streams of caches on a server. */
+/** Serves the streams of caches on a server, for one namespace. */
 import type { Call } from '../../../api/call.ts'
 import { refuseForeign } from '../../../api/reading/read-options.ts'
 import type { RegistryContext } from '../../../api/reading/registry-context.ts'
@@ -12,7 +12,7 @@ import { confirmMs, subjectsMax, type StreamRequest } from '../protocol.ts'
 import { catchUpWith, epochOf } from './epoch.ts'
 import { Feeds } from './feeds.ts'
 import { HostStream, type StreamParts } from './host-stream.ts'
-import { Pacer } from './pacer.ts'
+import type { Pacer } from './pacer.ts'
 
 const streamsMax = 50_000
 /** A stream is confirmed at every third tick, so a third of all streams send together. */
@@ -25,10 +25,10 @@ export class Publisher {
   #cancelTimer: Stop | undefined
   #ticks = 0
 
-  constructor(context: RegistryContext, metrics: Metrics) {
+  constructor(context: RegistryContext, metrics: Metrics, pacer: Pacer) {
     const feeds = new Feeds(context.registry.state, context.clock)
     const sentBytes = metrics.meter('cache.sent_bytes')
-    this.#parts = { context, feeds, pacer: new Pacer(context.clock), sentBytes }
+    this.#parts = { context, feeds, pacer, sentBytes }
     metrics.gauge('cache.streams', () => this.#streams.size)
     metrics.gauge('cache.subscriptions', () => feeds.subscriptions)
     metrics.gauge('cache.feeds', () => feeds.size)
