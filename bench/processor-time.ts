@@ -11,6 +11,12 @@ export function threadTime(pid: number, thread: number | string = pid): number {
   }
 }
 
+/** The time for which the main thread of a process has run or has waited for a core, in seconds. */
+export function runnableTime(pid: number): number {
+  const [ran = 0, waited = 0] = readFileSync(`/proc/${pid}/schedstat`, 'utf8').split(' ').map(Number)
+  return (ran + waited) / 1e9
+}
+
 /** CPU time of all threads of a process, in seconds. */
 export function processorTime(pid: number): number {
   return readdirSync(`/proc/${pid}/task`).reduce((sum, thread) => sum + threadTime(pid, thread), 0)

@@ -15,9 +15,17 @@ import type { Tags } from '../../src/gossip/wire/serf-messages.ts'
 import { eventually } from '../../test/support/eventually.ts'
 import type { BenchAgent, BenchCluster } from '../clusters.ts'
 import { identityOf } from '../identity.ts'
+import { option } from '../option.ts'
+import { processorTime } from '../processor-time.ts'
 import { isOurs } from '../products.ts'
-import { processSecretOf, type ClientSetup, type Order } from './orders.ts'
+import { processSecretOf, type ClientSetup, type Order, type Security } from './orders.ts'
 import { SimulatedPool } from './simulated-pool.ts'
+
+/**
+ * Every real host joins through the servers, each of which then sends it the whole pool. Three servers and the simulator have no
+ * time for that on a small machine, so the others appear by gossip. The phase `joins` measures joins alone.
+ */
+const joinEvery = option('join-every', 20)
 
 interface Self {
   readonly Member: { readonly Tags: Tags }
@@ -38,6 +46,8 @@ export class Datacenter {
   readonly simulator: ChildProcess
   /** The hosts that sent their inventory while the leader was waiting for it. */
   readonly confirmed = new Set<number>()
+  #starts = 0
+  #killedServerSeconds = 0
 
   private constructor(cluster: BenchCluster, pool: SimulatedPool, simulator: ChildProcess) {
     this.cluster = cluster
@@ -52,7 +62,7 @@ export class Datacenter {
   static async open(
     cluster: BenchCluster,
     size: number,
-    secrets: ClientSetup['secrets'],
+    security: Security | undefined,
   ): Promise<Datacenter> {
     const { Tags } = (await selfOf(await cluster.client())).Member
     const isConsul = !isOurs(cluster.product)
@@ -63,7 +73,7 @@ export class Datacenter {
     })
     const strict = { verifyIncoming: true, verifyOutgoing: true }
     const ring = await openKeyring(
-      { key: secrets && new Secret(secrets.key), keyringFile: undefined, ...strict },
+      { key: security && new Secret(security.key), keyringFile: undefined, ...strict },
       log,
     )
     const pool = new SimulatedPool(size, tagsOf, new Envelope({ label: '', ring, ...strict }))
@@ -78,7 +88,7 @@ export class Datacenter {
       size,
       isConsul,
       servers,
-      secrets,
+      security,
       namespaces: cluster.product.namespaces ?? [],
     }
     const simulator = fork(join(import.meta.dirname, 'clients.ts'), [JSON.stringify(setup)], {
@@ -94,14 +104,30 @@ export class Datacenter {
     return this.pool.members.length
   }
 
-  startHost(number: number): void {
+  /** For a new host, and for one that returns. Resolves when it has joined. */
+  async startHost(number: number): Promise<void> {
     this.pool.start(number)
     this.#order({ kind: 'start', number })
+    if (this.#starts++ % joinEvery === 0)
+      await Promise.all(this.#liveServers().map((host) => this.pool.join(number, host)))
   }
 
   failHost(number: number): void {
     this.pool.fail(number)
     this.#order({ kind: 'stop', number })
+  }
+
+  /** The pool learns of it at once. */
+  async killServer(server: BenchAgent): Promise<void> {
+    this.#killedServerSeconds += processorTime(server.process?.pid as number)
+    await this.cluster.kill(server)
+    this.pool.failReal(server.host)
+  }
+
+  /** The processor time of all servers so far. */
+  serverSeconds(): number {
+    const running = this.cluster.servers.flatMap((server) => server.process?.pid ?? [])
+    return running.reduce((sum, pid) => sum + processorTime(pid), this.#killedServerSeconds)
   }
 
   /** Gives each host the product's join loop, with all servers in `retry_join`. Consul's agents join only once. */

@@ -1,12 +1,21 @@
 /** What the benchmark tells the process that simulates the clients. */
+export interface Security {
+  /** The gossip key, from which agents derive their TLS certificates. */
+  readonly key: string
+  /** `own`: each host has a token with its node identity, whose secret is its node ID. */
+  readonly tokens: 'shared' | 'own'
+  /** The tokens may read the nodes with this prefix. */
+  readonly nodePrefix: string
+}
+
 export interface ClientSetup {
   readonly size: number
   readonly isConsul: boolean
   /** Each host has its instances in one of these, if there are any. */
   readonly namespaces: readonly string[]
   readonly servers: readonly { readonly id: string; readonly host: string }[]
-  /** With these, the clients also use TLS and keep a cache. */
-  readonly secrets: { readonly key: string; readonly token: string } | undefined
+  /** With it, each host also follows two services. */
+  readonly security: Security | undefined
 }
 
 export type Order =
@@ -25,4 +34,8 @@ export interface Client {
 }
 
 export const instancesPerHost = 3
+export const sharedToken = '66666666-7777-8888-9999-000000000000'
+/** The namespace of a host's instances; undefined for `default`. */
+export const homeOf = (number: number, namespaces: readonly string[]): string | undefined =>
+  namespaces[number % namespaces.length]
 export const processSecretOf = (number: number): string => `process-${number}`

@@ -23,7 +23,14 @@ import type { OutgoingCredentials } from '../../src/rpc/credentials.ts'
 import { identityOf, serviceCount, servicesOf } from '../identity.ts'
 import { SimulatedHost } from '../simulated-host.ts'
 import { forwarding, knownServer, simulatedLink, type SimulatedLink } from '../simulated-link.ts'
-import { instancesPerHost, processSecretOf, type Client, type ClientSetup } from './orders.ts'
+import {
+  homeOf,
+  instancesPerHost,
+  processSecretOf,
+  sharedToken,
+  type Client,
+  type ClientSetup,
+} from './orders.ts'
 
 const cachedServices = 2
 /** One host in this many has a condition. */
@@ -69,19 +76,20 @@ export async function ourClients(
   return (number) => startClient(number, { setup, configs, credentials, onConfirmed })
 }
 
-function configOf(number: number, { secrets }: ClientSetup): AgentConfig {
+function configOf(number: number, { security }: ClientSetup): AgentConfig {
   const services = servicesOf(number, instancesPerHost).map(
     (name) =>
       `-hcl=service { name = "${name}" port = 8080 tags = ["v1"] meta { team = "a" } check { ttl = "24h" status = "passing" } }`,
   )
-  const flags = ['-dev', ...services, ...(secrets ? [`-encrypt=${secrets.key}`] : [])]
+  const flags = ['-dev', ...services, ...(security ? [`-encrypt=${security.key}`] : [])]
   const { config, problems } = loadConfig(flags, { name: 'bench', addresses: [] }, schema)
   if (!config) throw new Error(problems.join('; '))
   return config
 }
 
 function startClient(number: number, shared: Shared): Client {
-  const { servers, secrets } = shared.setup
+  const { servers, security } = shared.setup
+  const token = security && (security.tokens === 'own' ? identityOf(number).id : sharedToken)
   const all = servers.map(({ id, host }) => knownServer(id, host))
   let [alive, serverAppears] = [all, Promise.withResolvers<void>()]
   let answeredAtMs = -Infinity
@@ -93,7 +101,7 @@ function startClient(number: number, shared: Shared): Client {
     if (clock.nowMs() > answeredAtMs + 1_000) await ownTurn()
     if (request.cancellation.cancelled) return replyOf(failure('api.cancelled'))
     const reply = await link.ask(
-      secrets ? { ...request, headers: { ...request.headers, 'x-consul-token': secrets.token } } : request,
+      token ? { ...request, headers: { ...request.headers, 'x-consul-token': token } } : request,
     )
     if (reply.status === 200) answeredAtMs = clock.nowMs()
     return reply
@@ -113,7 +121,7 @@ function startClient(number: number, shared: Shared): Client {
       link.close,
       sync.stop,
       startReports(number, ask, shared.setup),
-      secrets && startCache(number, { ...link, ask }, secrets.token),
+      startCaches(number, { ...link, ask }, shared.setup),
     ]),
   }
 }
@@ -135,7 +143,7 @@ function startSync(
   const taggedAddresses = { lan: address, wan: address, lan_ipv4: address, wan_ipv4: address }
   const own = { nodeName, nodeId, address, taggedAddresses, processSecret: processSecretOf(number) }
   const config = configs[number % serviceCount] as AgentConfig
-  const home = setup.namespaces[number % setup.namespaces.length]
+  const home = homeOf(number, setup.namespaces)
   const open = (handler: ApiHandler, definitions: AgentConfig['definitions']): LocalServices =>
     new LocalServices(
       { ...tools, catalog: handler, clusterSize: () => setup.size },
@@ -177,10 +185,18 @@ function startReports(number: number, ask: ApiHandler, { size }: ClientSetup): S
   ])
 }
 
-function startCache(number: number, link: SimulatedLink, token: string): Stop {
-  const subjects = servicesOf(7 * number, cachedServices).map((name): Subject => `service:${name}`)
-  const cache = new SimulatedHost(subjects, link, random, token)
-  const ticker = setInterval(() => cache.tick(), 1_000)
-  cache.start()
-  return stopAll([() => cache.stop(), () => clearInterval(ticker)])
+/** Like a real agent, a host follows the overrides of its node in each of its namespaces, with a stream for each. */
+function startCaches(number: number, link: SimulatedLink, { namespaces, security }: ClientSetup): Stop {
+  const overrides: Subject = `reply:/v1/catalog/overrides?node=${identityOf(number).name}`
+  // The host with this number has the same namespace, so its services have instances there.
+  const followed = security ? servicesOf(number + 10, cachedServices) : []
+  const subjects = [overrides, ...followed.map((name): Subject => `service:${name}`)]
+  const home = homeOf(number, namespaces)
+  const caches = [
+    new SimulatedHost(subjects, { ...link, ask: boundTo(home, link.ask) }, random),
+    ...(home ? [new SimulatedHost([overrides], link, random)] : []),
+  ]
+  const ticker = setInterval(() => caches.forEach((cache) => cache.tick()), 1_000)
+  for (const cache of caches) cache.start()
+  return stopAll([...caches.map((cache) => () => cache.stop()), () => clearInterval(ticker)])
 }

@@ -46,12 +46,8 @@ async function checksIn(
 }
 
 async function start(datacenter: Datacenter): Promise<Rows> {
-  const { cluster, pool, size } = datacenter
-  await paced(size, startsPerSecond, async (number) => {
-    datacenter.startHost(number)
-    // Three servers and the simulator have no time for all joins on a small machine. A later phase measures them.
-    if (number % 20 === 0) await pool.join(number, (cluster.servers[number % 3] as BenchAgent).host)
-  })
+  const { cluster, size } = datacenter
+  await paced(size, startsPerSecond, (number) => datacenter.startHost(number))
   const follower = await cluster.follower()
   const tookMs = await until(
     async () => (await checksIn('passing', follower, cluster)) === size * (instancesPerHost + 1),
@@ -61,8 +57,16 @@ async function start(datacenter: Datacenter): Promise<Rows> {
   return { 'all are listed, after the last start': seconds(tookMs) }
 }
 
-async function idle({ cluster }: Datacenter): Promise<Rows> {
+/** Starts the servers that the last phase has killed, and lets its work end. */
+export async function settle({ cluster }: Datacenter): Promise<void> {
+  for (const server of cluster.servers.filter(({ process }) => !process)) {
+    cluster.startAgent(server)
+    await until(() => cluster.product.put(server.api, 'key', 'value'))
+  }
   await sleep(restMs)
+}
+
+async function idle({ cluster }: Datacenter): Promise<Rows> {
   const pid = pidOf(await cluster.leader())
   const before = processorTime(pid)
   await sleep(restMs)
@@ -73,25 +77,65 @@ async function idle({ cluster }: Datacenter): Promise<Rows> {
   }
 }
 
-async function thirdReturns(datacenter: Datacenter): Promise<Rows> {
-  const { cluster, size, confirmed } = datacenter
-  const [leader, follower] = [await cluster.leader(), await cluster.follower()]
-  const third = Array.from({ length: Math.ceil(size / 3) }, (_, at) => 3 * at)
-  const untilGossipFails = (count: number): Promise<number> =>
-    until(async () => (await selfOf(leader)).Stats.serf_lan['failed'] === String(count), 500)
-  const untilCritical = (count: number): Promise<number> =>
-    until(async () => (await checksIn('critical', follower, cluster)) === count, 500)
+const thirdOf = ({ size }: Datacenter): readonly number[] =>
+  Array.from({ length: Math.ceil(size / 3) }, (_, at) => 3 * at)
+
+const failedInGossip = async (server: BenchAgent): Promise<number> =>
+  Number((await selfOf(server)).Stats.serf_lan['failed'])
+
+/** Resolves with the time until no reader finds them. */
+async function failThird(datacenter: Datacenter): Promise<number> {
+  const { cluster } = datacenter
+  const [leader, follower, third] = [await cluster.leader(), await cluster.follower(), thirdOf(datacenter)]
   for (const number of third) datacenter.failHost(number)
-  const failedMs = (await untilGossipFails(third.length)) + (await untilCritical(third.length))
+  const gossipMs = await until(async () => (await failedInGossip(leader)) === third.length, 500)
+  return (
+    gossipMs +
+    (await until(async () => (await checksIn('critical', follower, cluster)) === third.length, 250))
+  )
+}
+
+/** All start at once. The time covers their joins, gossip, their syncs and the leader's writes. */
+async function returnThird(datacenter: Datacenter, follower: BenchAgent): Promise<Rows> {
+  const { cluster, confirmed } = datacenter
+  const third = thirdOf(datacenter)
   confirmed.clear()
-  for (const number of third) datacenter.startHost(number)
+  for (const number of third) void datacenter.startHost(number)
+  const tookMs = await until(
+    // Gossip is cheaper to ask. It may still have a killed server as failed.
+    async () =>
+      (await failedInGossip(follower)) <= 1 && (await checksIn('critical', follower, cluster)) === 0,
+    250,
+  )
   return {
-    'they are unlisted': seconds(failedMs),
-    "the leader's gossip has them back": seconds(await untilGossipFails(0)),
-    'discovery follows after': seconds(await untilCritical(0)),
+    'all are discovered again, after their start': seconds(tookMs),
     'confirmed by their agents': isOurs(cluster.product)
       ? `${Math.floor((100 * confirmed.size) / third.length)} %`
       : '',
+  }
+}
+
+async function thirdReturns(datacenter: Datacenter): Promise<Rows> {
+  const { cluster } = datacenter
+  return {
+    'they are unlisted': seconds(await failThird(datacenter)),
+    ...(await returnThird(datacenter, await cluster.follower())),
+    "the leader's peak memory so far": `${memoryOf(pidOf(await cluster.leader())).residentPeak.toFixed(0)} MB`,
+  }
+}
+
+async function leaderDies(datacenter: Datacenter): Promise<Rows> {
+  const { cluster } = datacenter
+  await failThird(datacenter)
+  const [leader, follower] = [await cluster.leader(), await cluster.follower()]
+  const returned = returnThird(datacenter, follower)
+  await until(async () => (await failedInGossip(leader)) <= 0.75 * thirdOf(datacenter).length, 250)
+  await datacenter.killServer(leader)
+  const writeMs = await until(() => cluster.product.put(follower.api, 'key', 'value'), 20)
+  return {
+    'the first write': seconds(writeMs),
+    ...(await returned),
+    "the new leader's peak memory": `${memoryOf(pidOf(await cluster.leader())).residentPeak.toFixed(0)} MB`,
   }
 }
 
@@ -131,13 +175,13 @@ async function joins({ cluster, pool, size }: Datacenter): Promise<Rows> {
   }
 }
 
-async function serversRestart({ cluster, pool }: Datacenter): Promise<Rows> {
+async function serversRestart(datacenter: Datacenter): Promise<Rows> {
+  const { cluster } = datacenter
   const client = await cluster.client()
   const peak = (): number =>
     Math.max(...cluster.servers.map((server) => memoryOf(pidOf(server)).residentPeak))
   const peakBefore = peak()
-  await Promise.all(cluster.servers.map((server) => cluster.kill(server)))
-  for (const { host } of cluster.servers) pool.failReal(host)
+  await Promise.all(cluster.servers.map((server) => datacenter.killServer(server)))
   await sleep(awayMs)
   for (const server of cluster.servers) cluster.startAgent(server)
   const writeMs = await until(() => cluster.product.put(client.api, 'key', 'value'))
@@ -154,7 +198,7 @@ async function serversRestart({ cluster, pool }: Datacenter): Promise<Rows> {
     'the first write': seconds(writeMs),
     'the slowest write after it': seconds(longestMs),
     'healthy hosts that were failed': String(failed),
-    'further elections': String((await termOf(cluster.servers)) - term),
+    'elections after it': String((await termOf(cluster.servers)) - term),
     "a server's peak memory in all phases": `${Math.max(peakBefore, peak()).toFixed(0)} MB`,
   }
 }
@@ -172,6 +216,7 @@ export const phases: Readonly<
   start: [`${startsPerSecond} hosts start each second`, start],
   idle: ['Idle', idle],
   third: ['A third fails and returns', thirdReturns],
+  leader: ['The same, and the leader is killed when a quarter of them is back', leaderDies],
   agent: ['A failed agent restarts', agentRestarts],
   joins: [`The leader gets ${5 * joinsPerSecond} joins in 5 s`, joins],
   servers: [`All servers restart after ${awayMs / 1_000} s`, serversRestart],
