@@ -1,6 +1,12 @@
 import { BoundedMap } from '../base/bounded-map.ts'
 import { defaultNamespace, namespacesMax } from '../base/rules/namespace.ts'
-import { namespacedResources, type Access, type Authorizer, type Resource } from '../ports/access.ts'
+import {
+  namespacedResources,
+  type Access,
+  type Authorizer,
+  type ListedResource,
+  type Resource,
+} from '../ports/access.ts'
 import { rankedBlocks, rulesIn, rulesOfBlocks, type Policy } from './policy.ts'
 import { grants, type Rule } from './rule.ts'
 import { merge, RuleSet } from './rule-set.ts'
@@ -32,7 +38,7 @@ export class Authorizers {
     const id = hash([defaultPolicy, ...linesOf(rules), ...linesForNamespaces(policies)].join('\n'))
     const known = this.#known.get(id)?.deref()
     if (known) return known
-    const authorizer = compile(id, rules, policies, defaultPolicy)
+    const authorizer = compile(id, rules, policies, this.#settings)
     this.#known.set(id, new WeakRef(authorizer))
     if (this.#known.size >= this.#sweepAt) this.#sweep()
     return authorizer
@@ -80,7 +86,7 @@ function compile(
   id: string,
   rules: readonly Rule[],
   policies: readonly Policy[],
-  defaultPolicy: DefaultPolicy,
+  settings: PoolSettings,
 ): Authorizer {
   let others: Map<string, Authorizer> | undefined
   const inNamespace = (namespace: string): Authorizer => {
@@ -88,12 +94,12 @@ function compile(
     others ??= new BoundedMap({ countMax: namespacesMax })
     const known = others.get(namespace)
     if (known) return known
-    const there = effectiveRules(policies, namespace, defaultPolicy)
-    const authorizer = new RuleAuthorizer(`${id} in ${namespace}`, there, defaultPolicy, inNamespace)
+    const there = effectiveRules(policies, namespace, settings.defaultPolicy)
+    const authorizer = new RuleAuthorizer(`${id} in ${namespace}`, there, settings, inNamespace)
     others.set(namespace, authorizer)
     return authorizer
   }
-  const inDefault = new RuleAuthorizer(id, rules, defaultPolicy, inNamespace)
+  const inDefault = new RuleAuthorizer(id, rules, settings, inNamespace)
   return inDefault
 }
 
@@ -102,17 +108,20 @@ class RuleAuthorizer implements Authorizer {
   readonly in: (namespace: string) => Authorizer
   readonly #rules: RuleSet
   readonly #default: DefaultPolicy
+  readonly #hash: PoolSettings['hash']
+  #readIds: Partial<Record<ListedResource, string>> | undefined
 
   constructor(
     id: string,
     merged: readonly Rule[],
-    defaultPolicy: DefaultPolicy,
+    { defaultPolicy, hash }: PoolSettings,
     inNamespace: RuleAuthorizer['in'],
   ) {
     this.id = id
     this.in = inNamespace
     this.#rules = new RuleSet(merged)
     this.#default = defaultPolicy
+    this.#hash = hash
   }
 
   allows(resource: Resource, access: Access, name: string): boolean {
@@ -122,6 +131,16 @@ class RuleAuthorizer implements Authorizer {
   allowsAllBelow(resource: Resource, access: Access, prefix: string): boolean {
     const rule = this.#rules.decidingAllBelow(resource, access, prefix)
     return isAllowed(rule, { resource, access }, this.#default)
+  }
+
+  readId(resource: ListedResource): string {
+    return ((this.#readIds ??= {})[resource] ??= this.#hash(this.#describeReads(resource)))
+  }
+
+  /** Each exception reverses the answer of what encloses it, so its level adds nothing. */
+  #describeReads(resource: ListedResource): string {
+    const exceptions = this.#rules.exceptions(resource, 'read', this.#default === 'allow')
+    return JSON.stringify([this.#default, exceptions.map(({ isPrefix, name }) => [isPrefix, name])])
   }
 
   allowsAnyRecord(): boolean {

@@ -31,6 +31,11 @@ export class RuleSet {
     return this.#tables.get(resource)?.forAny(access)
   }
 
+  /** Only for resources with names. */
+  exceptions(resource: Resource, access: Access, isAllowedByDefault: boolean): readonly Rule[] {
+    return this.#tables.get(resource)?.exceptions(access, isAllowedByDefault) ?? []
+  }
+
   covering(rule: Rule): Rule | undefined {
     return this.#tables.get(rule.resource)?.covering(rule)
   }

@@ -46,6 +46,21 @@ export class RuleTable {
     return this.#sorted.find((rule) => grants(rule, access)) ?? this.#longestPrefix('')
   }
 
+  /**
+   * The rules without which some name would get another answer for this access. A host's `node "web-1" { policy = "write" }`
+   * is not one of them for `read` if the prefix `web-` is readable anyway. Their order does not depend on that of the policies.
+   */
+  exceptions(access: Access, isAllowedByDefault: boolean): readonly Rule[] {
+    const allows = (rule: Rule | undefined): boolean => (rule ? grants(rule, access) : isAllowedByDefault)
+    const prefixes = this.#prefixes.filter(
+      (rule, at) => allows(rule) !== allows(this.#prefixes[this.#outer[at] as number]),
+    )
+    const names = this.#sorted.filter(
+      (rule) => !rule.isPrefix && allows(rule) !== allows(this.#longestPrefix(rule.name)),
+    )
+    return [...prefixes, ...names]
+  }
+
   #weakestBelow(access: Access, prefix: string): Rule | undefined {
     const base = this.#longestPrefix(prefix)
     if (base && !grants(base, access)) return base

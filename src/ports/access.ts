@@ -18,6 +18,9 @@ export type Resource =
   | 'service'
   | 'session'
 
+/** The resources whose rules decide which rows of a list of keys or of the catalog a token sees. */
+export type ListedResource = Extract<Resource, 'key' | 'node' | 'service'>
+
 /** Each namespace has its own rights for these. All others are shared. Intentions are part of the rules for services. */
 export const namespacedResources: readonly Resource[] = [
   'intention',
@@ -90,6 +93,8 @@ export interface Authorizer {
    * be added later.
    */
   noteRead?(scope: ReadScope): void
+  /** Call `readerIdOf`. */
+  readId?(resource: ListedResource): string
   /** Call `authorizerIn`. Without this method, nothing is allowed outside `default`. */
   in?(namespace: string): Authorizer
   /** Call `hasRightIn`. */
@@ -107,6 +112,14 @@ export function authorizerIn(authorizer: Authorizer, namespace: string): Authori
 /** Whether the token may read any key, service, session, query or node there. Shared rights do not count. */
 export function hasRightIn(authorizer: Authorizer, namespace: string): boolean {
   return authorizerIn(authorizer, namespace).allowsAnyRecord?.() ?? false
+}
+
+/**
+ * Equal only for tokens whose rules let them read the same names of these resources, including names that do not exist yet.
+ * In trial mode it differs for each token, whose reads must be recorded.
+ */
+export function readerIdOf(authorizer: Authorizer, resources: readonly ListedResource[]): string {
+  return resources.map((resource) => authorizer.readId?.(resource) ?? authorizer.id).join(' ')
 }
 
 export type ReadScope = Omit<Use, 'access' | 'namespace'>

@@ -1,4 +1,4 @@
-/** One subject as all tokens with the same permissions see it. Encodes each change once, however many hosts follow it. */
+/** One subject as all tokens of one audience see it. Encodes each change once, however many hosts follow it. */
 import { ownBytes } from '../../../base/own-bytes.ts'
 import { forEachInSteps } from '../../../base/steps.ts'
 import type { Authorizer } from '../../../ports/access.ts'
@@ -47,7 +47,7 @@ function refusedContent(refused: NonNullable<Marks['refused']>): Content {
 export class Feed {
   readonly source: Source
   readonly #subject: Subject
-  /** Undefined if the tokens may see everything. */
+  /** Any of the tokens. Undefined if they may see everything. */
   readonly #viewer: Authorizer | undefined
   readonly #encode: (row: unknown) => unknown
   #content: Content | undefined

@@ -72,9 +72,9 @@ export class Feeds {
     rights: Authorizer | undefined,
     follower: Follower,
   ): Subscription {
-    // Tokens that see everything share a feed, whatever else they may do.
+    // Tokens that see the same rows share a feed, whatever else they may do.
     const viewer = rights && !source.isOpenTo(rights) ? rights : undefined
-    const key = `${viewer?.id ?? ''}\0${subject}`
+    const key = `${viewer ? source.audienceOf(viewer) : ''}\0${subject}`
     if (this.subscriptions >= subscriptionsMax || (this.size >= feedsMax && !this.#all.has(key))) {
       const reason = `caches already follow ${this.subscriptions} subjects on this server, ${this.size} of them distinct`
       throw failure('api.busy', { reason })

@@ -22,6 +22,8 @@ export function replySource(read: CopiedRead): Source {
       return query === undefined
     },
     isOpenTo: () => read.isPublic,
+    // A handler may check any permission.
+    audienceOf: ({ id }) => id,
     async read(_viewer, onRead): Promise<Reading> {
       const seen: { index?: number } = {}
       const onQuery = (asked: Query<unknown>): void => {
