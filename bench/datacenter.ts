@@ -1,7 +1,7 @@
 /**
  * Measures three real servers among thousands of simulated hosts, at rest and on their worst day. This needs root.
  *
- *     node scripts/run.mjs bench/datacenter.ts [--hosts=3000] [--only=production] [--rest=30] [--away=120] [--join-every=20]
+ *     node scripts/run.mjs bench/datacenter.ts [--hosts=3000] [--only=production] [--rest=30] [--away=120] [--starts=25] [--join-every=20]
  *                                              [--phases=idle,third,leader,agent,joins,servers]
  *
  * `--only` names the set-ups, each of which gets a column:

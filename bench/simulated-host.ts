@@ -4,7 +4,40 @@ import type { Random } from '../src/base/random.ts'
 import { Entry, type Contact } from '../src/features/cache/client/entry.ts'
 import { Stream, type StreamOwner } from '../src/features/cache/client/stream.ts'
 import type { Change, Head, Subject } from '../src/features/cache/protocol.ts'
+import type { ApiHandler } from '../src/ports/request.ts'
 import type { SimulatedLink } from './simulated-link.ts'
+
+const [editsStart, editsEnd] = [Buffer.from(',"edits":['), Buffer.from(']}}\n')]
+
+/** Cuts the rows out of a stream's changes. Parsing them would be most of the simulator's work in a storm. */
+function editCutter(): (chunk: Buffer) => Buffer {
+  let isInEdits = false
+  return (chunk) => {
+    const kept: Buffer[] = []
+    for (let at = 0; at < chunk.length; isInEdits = !isInEdits) {
+      const found = chunk.indexOf(isInEdits ? '\n' : editsStart, at)
+      if (found < 0) {
+        if (!isInEdits) kept.push(chunk.subarray(at))
+        break
+      }
+      const end = found + (isInEdits ? 1 : editsStart.length)
+      kept.push(isInEdits ? editsEnd : chunk.subarray(at, end))
+      at = end
+    }
+    return kept.length === 1 ? (kept[0] as Buffer) : Buffer.concat(kept)
+  }
+}
+
+function withoutEdits(ask: ApiHandler): ApiHandler {
+  async function* cut(stream: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+    const cutEdits = editCutter()
+    for await (const chunk of stream) yield cutEdits(chunk)
+  }
+  return async (request) => {
+    const reply = await ask(request)
+    return reply.stream ? { ...reply, stream: cut(reply.stream) } : reply
+  }
+}
 
 class TimedEntry extends Entry {
   /** Each index that arrived, and when. */
@@ -36,7 +69,7 @@ export class SimulatedHost implements StreamOwner {
   constructor(subjects: readonly Subject[], link: SimulatedLink, random: Random, secret = '') {
     this.secret = secret
     this.#link = link
-    this.#stream = new Stream({ ask: link.ask, clock, random }, this)
+    this.#stream = new Stream({ ask: withoutEdits(link.ask), clock, random }, this)
     this.#entries = new Map(subjects.map((subject) => [subject, new TimedEntry(subject, clock.nowMs())]))
     for (const entry of this.#entries.values()) this.#stream.entries.add(entry)
   }

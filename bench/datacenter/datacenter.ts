@@ -92,7 +92,7 @@ export class Datacenter {
       namespaces: cluster.product.namespaces ?? [],
     }
     const simulator = fork(join(import.meta.dirname, 'clients.ts'), [JSON.stringify(setup)], {
-      execArgv: ['--max-semi-space-size=64'],
+      execArgv: ['--max-semi-space-size=64', `--import=${join(import.meta.dirname, 'light-link.ts')}`],
     })
     // Real hosts take no processor time from the servers.
     setPriority(simulator.pid as number, Math.min(19, getPriority() + 3))

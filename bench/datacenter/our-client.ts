@@ -68,12 +68,25 @@ export async function ourClients(
   const configs = Array.from({ length: serviceCount }, (_, number) => configOf(number, setup))
   const config = configs[0] as AgentConfig
   const [keyrings, tls] = [await openKeyrings(config, log), new Certificates(config.tls, tools).internalRpc]
-  const credentials = await openCredentials({ config, nodeId: identityOf(0).id, keyrings, tls, log })
-  const known = new Map(
-    setup.servers.map(({ id, host }) => [`${host}:8300`, { id, accepts: credentials.accepts }]),
+  const credentialsOf = async (number: number): Promise<OutgoingCredentials> => {
+    const own = await openCredentials({ config, nodeId: identityOf(number).id, keyrings, tls, log })
+    const known = new Map(setup.servers.map(({ id, host }) => [`${host}:8300`, { id, accepts: own.accepts }]))
+    own.follow({ serverAt: ({ address }) => known.get(address) })
+    return own
+  }
+  // A server accepts a host's conditions only with that host's certificate. The hosts without any borrow one.
+  const credentials = await Promise.all(
+    Array.from({ length: Math.ceil(setup.size / conditionEvery) }, (_, at) =>
+      credentialsOf(at * conditionEvery),
+    ),
   )
-  credentials.follow({ serverAt: ({ address }) => known.get(address) })
-  return (number) => startClient(number, { setup, configs, credentials, onConfirmed })
+  return (number) =>
+    startClient(number, {
+      setup,
+      configs,
+      credentials: credentials[Math.floor(number / conditionEvery)] as OutgoingCredentials,
+      onConfirmed,
+    })
 }
 
 function configOf(number: number, { security }: ClientSetup): AgentConfig {
@@ -144,14 +157,23 @@ function startSync(
   const own = { nodeName, nodeId, address, taggedAddresses, processSecret: processSecretOf(number) }
   const config = configs[number % serviceCount] as AgentConfig
   const home = homeOf(number, setup.namespaces)
-  const open = (handler: ApiHandler, definitions: AgentConfig['definitions']): LocalServices =>
+  const open = (
+    namespace: string | undefined,
+    handler: ApiHandler,
+    definitions: AgentConfig['definitions'],
+  ): LocalServices =>
     new LocalServices(
-      { ...tools, catalog: handler, clusterSize: () => setup.size },
+      {
+        ...tools,
+        catalog: boundTo(namespace, handler),
+        isOutsideDefault: namespace !== undefined,
+        clusterSize: () => setup.size,
+      },
       { ...config, ...own, definitions },
       { files: undefined, registered: undefined },
     )
-  const locals = new Map([[home ?? '', open(boundTo(home, catalog), config.definitions)]])
-  if (home) locals.set('', open(ask, { services: [], checks: [] }))
+  const locals = new Map([[home ?? '', open(home, catalog, config.definitions)]])
+  if (home) locals.set('', open(undefined, ask, { services: [], checks: [] }))
   locals.forEach((local) => local.start())
   return {
     noteNewLeader: () => locals.forEach((local) => local.syncSoon({ isPrecaution: true })),

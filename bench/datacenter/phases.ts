@@ -11,7 +11,7 @@ import { instancesPerHost } from './orders.ts'
 export type Rows = Readonly<Record<string, string>>
 
 const [restMs, awayMs] = [1_000 * option('rest', 30), 1_000 * option('away', 120)]
-const [startsPerSecond, joinsPerSecond] = [50, 100]
+const [startsPerSecond, joinsPerSecond] = [option('starts', 25), 100]
 const giveUpMs = 90_000
 
 const seconds = (ms: number): string =>
