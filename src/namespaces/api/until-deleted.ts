@@ -2,6 +2,7 @@
 import { Cancellation } from '../../base/cancellation.ts'
 import { failure } from '../../base/failure.ts'
 import { stopAll } from '../../base/stop.ts'
+import { observeEnd, type StreamEnd } from '../../base/stream-end.ts'
 import { isBlocking } from '../../ports/blocking-query.ts'
 import type { ApiReply } from '../../ports/request.ts'
 import type { ClassifiedHandler, ClassifiedRequest } from '../../ports/route.ts'
@@ -27,16 +28,13 @@ async function interruptibly(
     [lifetime, request.cancellation].map((each) => each.onCancel(() => cancellation.cancel())),
   )
   cancellation.onCancel(release)
-  async function* failing(stream: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
-    try {
-      yield* stream
-    } finally {
-      cancellation.cancel()
-    }
-    if (lifetime.cancelled) throw failure('namespace.unknown', { name: request.namespace ?? '' })
+  const onEnd = (end: StreamEnd): void => {
+    cancellation.cancel()
+    if (end === 'complete' && lifetime.cancelled)
+      throw failure('namespace.unknown', { name: request.namespace ?? '' })
   }
   const reply = await handler({ ...request, cancellation })
-  if (reply.stream) return { ...reply, stream: failing(reply.stream) }
+  if (reply.stream) return { ...reply, stream: observeEnd(reply.stream, onEnd) }
   release()
   return reply
 }

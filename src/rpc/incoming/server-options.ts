@@ -19,6 +19,8 @@ export function serverOptions(limits: MessageLimits): ServerOptions {
     'grpc.keepalive_time_ms': 15_000,
     // Our agents open a connection for each stream.
     'grpc.max_concurrent_streams': 16,
+    // Nothing reads these statistics, which every connection and message would update.
+    'grpc.enable_channelz': 0,
     interceptors: [withinLimits(limits)],
   }
 }
