@@ -8,7 +8,7 @@ function server(namespaceCount: number) {
   const pacer = new Pacer(clock, () => namespaceCount)
   const sent: string[] = []
   const wake = (namespace: string, streams: number): void => {
-    for (let count = 0; count < streams; count++) pacer.add(namespace, () => sent.push(namespace))
+    for (let count = 0; count < streams; count++) pacer.add(namespace, () => (sent.push(namespace), 1))
   }
   /** Lets this many periods begin, and sends all that may be sent in them. */
   const pass = async (periods = 0): Promise<void> => {
@@ -69,9 +69,20 @@ test('overdrafts do not raise the rate', async () => {
 
 test('a stream that is removed does not send, and leaves no timer', async () => {
   const { clock, pacer, pass } = server(2)
-  const send = (): void => expect.unreachable()
+  const send = (): number => expect.unreachable()
   pacer.add('dev', send)
   pacer.remove('dev', send)
   await pass(1)
   expect(clock.pending).toBe(0)
+})
+
+test('a message for several streams counts once in its period, and for each of them in its turn', async () => {
+  const { pacer, pass } = server(1)
+  let messages = 0
+  for (let count = 0; count < 600; count++) pacer.add('dev', () => (messages++, 4))
+  await new Promise((resume) => setImmediate(resume))
+  expect(messages).toBe(16)
+  await pass()
+  await pass()
+  expect(messages).toBe(500)
 })

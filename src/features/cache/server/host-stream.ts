@@ -3,7 +3,7 @@ import type { RegistryContext } from '../../../api/reading/registry-context.ts'
 import type { Rights } from '../../../api/rights.ts'
 import { RegistryError } from '../../../base/failure.ts'
 import type { Meter } from '../../../base/metrics.ts'
-import { encodeMessage, type Head, type StreamRequest, type Subject } from '../protocol.ts'
+import { confirmMs, encodeMessage, type Head, type StreamRequest, type Subject } from '../protocol.ts'
 import { refusalOf } from './feed.ts'
 import type { Feeds, Subscription } from './feeds.ts'
 import type { Pacer } from './pacer.ts'
@@ -11,6 +11,8 @@ import { sourceOf } from './sources.ts'
 
 /** Shorter lines are copied into one chunk. Longer ones are shared between all hosts. */
 const joinedBytesMax = 16_384
+/** A stream that has been quiet for this long joins the next message of its connection. At most half the time between two confirmations. */
+const joinsAfterMs = 0.4 * confirmMs
 
 export interface StreamParts {
   readonly context: RegistryContext
@@ -29,6 +31,8 @@ export class HostStream {
   readonly head: Head
   readonly openedAtMs: number
   sentAtMs: number
+  /** The streams on the same connection, in all namespaces. */
+  neighbours: Iterable<HostStream> = []
   readonly #parts: StreamParts
   readonly #rights: Rights
   readonly #followed: Followed[] = []
@@ -60,7 +64,7 @@ export class HostStream {
   /** Sends the changes so far, and a confirmation. */
   wake(): void {
     const { pacer, context } = this.#parts
-    if (this.#resume) pacer.add(context.registry.namespace, this.#resume)
+    if (this.#resume) pacer.add(context.registry.namespace, this.#send)
   }
 
   /** Ends the stream in its turn. The host then opens another. */
@@ -70,11 +74,9 @@ export class HostStream {
   }
 
   close(): void {
-    const { pacer, context } = this.#parts
     this.#isEnded = true
     for (const { subscription } of this.#followed.splice(0)) subscription.cancel()
-    if (this.#resume) pacer.remove(context.registry.namespace, this.#resume)
-    this.#resume?.()
+    this.#resumeNow()
   }
 
   /** The reader sets the pace: while it does not read, changes only mark their subjects. */
@@ -86,9 +88,34 @@ export class HostStream {
         this.#resume = resolve
         if (this.#changed.size > 0) this.wake()
       })
-      this.#resume = undefined
     }
     if (this.#error !== undefined) throw this.#error
+  }
+
+  /**
+   * A host has a stream for each of its namespaces, and each must be confirmed every second. Those messages
+   * are most of an idle server's work, and cost the same however little they carry. The link puts all that is
+   * sent in one turn into one message, so the host's other namespaces are confirmed early, with this one.
+   */
+  readonly #send = (): number => {
+    const { registry, clock } = this.#parts.context
+    const quietSinceMs = clock.nowMs() - joinsAfterMs
+    let streams = 1
+    this.#resumeNow()
+    for (const other of this.neighbours) {
+      const isElsewhere = other.#parts.context.registry !== registry
+      if (!isElsewhere || !other.#resume || other.sentAtMs > quietSinceMs) continue
+      other.#resumeNow()
+      streams++
+    }
+    return streams
+  }
+
+  #resumeNow(): void {
+    const { pacer, context } = this.#parts
+    pacer.remove(context.registry.namespace, this.#send)
+    this.#resume?.()
+    this.#resume = undefined
   }
 
   #follow(subject: Subject, version: string): void {

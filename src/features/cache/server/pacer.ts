@@ -3,10 +3,11 @@ import type { Clock } from '../../../base/clock.ts'
 const periodMs = 100
 /** Sending this many messages takes about half of the period. */
 const perPeriod = 500
-/** Raft's heartbeats use the same event loop. */
+/** Streams, not messages. Raft's heartbeats use the same event loop. */
 const perTurn = 64
 
-type Send = () => void
+/** Sends one message, and returns how many streams have a part in it. */
+type Send = () => number
 
 /** Undefined for `default`. */
 type Namespace = string | undefined
@@ -77,18 +78,18 @@ export class Pacer {
 
   #release(): void {
     this.#renewPeriod()
-    let count = 0
+    let streams = 0
     // A namespace that has more to send moves to the end, where this loop meets it again.
     for (const [namespace, due] of this.#due) {
       if (!this.#maySend(namespace)) continue
-      if (count++ === perTurn) break
+      if (streams >= perTurn) break
       const send = due.values().next().value as Send
       due.delete(send)
       this.#due.delete(namespace)
       if (due.size > 0) this.#due.set(namespace, due)
       this.#sentInPeriod.set(namespace, (this.#sentInPeriod.get(namespace) ?? 0) + 1)
       this.#left--
-      send()
+      streams += send()
     }
     this.#schedule()
   }

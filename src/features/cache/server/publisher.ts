@@ -7,7 +7,8 @@ import { badRequest, failure } from '../../../base/failure.ts'
 import { jsonExcess } from '../../../base/syntax/json-limits.ts'
 import type { Metrics } from '../../../base/metrics.ts'
 import type { Stop } from '../../../base/stop.ts'
-import { outdatedMs, type ApiReply } from '../../../ports/request.ts'
+import { observeEnd } from '../../../base/stream-end.ts'
+import { outdatedMs, type ApiReply, type Peer } from '../../../ports/request.ts'
 import { confirmMs, subjectsMax, type StreamRequest } from '../protocol.ts'
 import { catchUpWith, epochOf } from './epoch.ts'
 import { Feeds } from './feeds.ts'
@@ -18,6 +19,21 @@ const streamsMax = 50_000
 /** A stream is confirmed at every third tick, so a third of all streams send together. */
 const tickMs = 0.3 * confirmMs
 const quietMsMax = 2.5 * tickMs
+/** Each message looks at its neighbours. A server that forwards for others has thousands of streams on one connection. */
+const neighboursMax = 16
+
+/** By connection, in all namespaces. */
+const neighbourhoods = new WeakMap<Peer, Set<HostStream>>()
+
+/** Returns the function that takes the stream out again. */
+function joinNeighbours(stream: HostStream, peer: Peer | undefined): Stop | undefined {
+  if (!peer) return undefined
+  const neighbours = neighbourhoods.get(peer) ?? new Set()
+  if (neighbours.size >= neighboursMax) return undefined
+  neighbourhoods.set(peer, neighbours.add(stream))
+  stream.neighbours = neighbours
+  return () => void neighbours.delete(stream)
+}
 
 export class Publisher {
   readonly #parts: StreamParts
@@ -46,7 +62,9 @@ export class Publisher {
       throw failure('api.busy', { reason: `${streamsMax} caches already follow this server` })
     }
     const stream = new HostStream(this.#parts, rights, epochOf(context.registry))
+    const leaveNeighbours = joinNeighbours(stream, request.peer)
     const close = (): void => {
+      leaveNeighbours?.()
       this.#streams.delete(stream)
       stream.close()
     }
@@ -61,7 +79,7 @@ export class Publisher {
     return {
       ...emptyReply,
       headers: { 'Content-Type': 'application/x-ndjson' },
-      stream: until(stream, close),
+      stream: observeEnd(stream.read(), close),
     }
   }
 
@@ -84,14 +102,6 @@ export class Publisher {
     if (++this.#ticks % 3 === 0) feeds.sweep()
     const isIdle = this.#streams.size === 0 && feeds.size === 0
     this.#cancelTimer = isIdle ? undefined : clock.after(tickMs, this.#tick)
-  }
-}
-
-async function* until(stream: HostStream, close: Stop): AsyncGenerator<Buffer> {
-  try {
-    yield* stream.read()
-  } finally {
-    close()
   }
 }
 
