@@ -25,6 +25,11 @@ export function observeEnd<Chunk>(
       const source = stream[Symbol.asyncIterator]()
       return {
         next: () => source.next().then(pass, fail),
+        // Node.js throws the error of a destroyed stream into its source.
+        async throw(error: unknown) {
+          await source.return?.().catch(fail)
+          return fail(error)
+        },
         async return() {
           await source.return?.().catch(fail)
           onEnd('abandoned')

@@ -37,3 +37,21 @@ test('an observer can turn a normal end into an error', async () => {
   expect(await reader.next()).toEqual({ done: false, value: 'a' })
   await expect(reader.next()).rejects.toBe(error)
 })
+
+test('an error that the reader throws in closes the source, and comes back', async () => {
+  const events: unknown[] = []
+  async function* source() {
+    try {
+      yield 'a'
+    } finally {
+      events.push('closed')
+    }
+  }
+  async function* reader() {
+    yield* observeEnd(source(), (end) => events.push(end))
+  }
+  const reading = reader()
+  await reading.next()
+  await expect(reading.throw(error)).rejects.toBe(error)
+  expect(events).toEqual(['closed', { error }])
+})
