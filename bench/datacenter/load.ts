@@ -23,7 +23,7 @@ export function probeTurns(): void {
   })
 }
 
-/** In processor time. On a busy machine a turn also waits for a core, so the elapsed time follows. */
+/** In processor time. On a busy machine a turn also waits for a core, so the longest by elapsed time follows. */
 function longestTurnSince(beganAtMs: number): string {
   const turns = readFileSync(process.env['PROCONSUL_TURNS'] as string, 'utf8')
     .split('\n')

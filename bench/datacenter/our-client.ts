@@ -210,7 +210,7 @@ function startReports(number: number, ask: ApiHandler, { size }: ClientSetup): S
 /** Like a real agent, a host follows the overrides of its node in each of its namespaces, with a stream for each. */
 function startCaches(number: number, link: SimulatedLink, { namespaces, security }: ClientSetup): Stop {
   const overrides: Subject = `reply:/v1/catalog/overrides?node=${identityOf(number).name}`
-  // The host with this number has the same namespace, so its services have instances there.
+  // The tenth host after this one has the same namespace, so its services have instances there.
   const followed = security ? servicesOf(number + 10, cachedServices) : []
   const subjects = [overrides, ...followed.map((name): Subject => `service:${name}`)]
   const home = homeOf(number, namespaces)

@@ -95,7 +95,7 @@ async function failThird(datacenter: Datacenter): Promise<number> {
   )
 }
 
-/** All start at once. The time covers their joins, gossip, their syncs and the leader's writes. */
+/** All start at once. The time covers gossip, their syncs and the leader's writes, until a follower lists them as healthy. */
 async function returnThird(datacenter: Datacenter, follower: BenchAgent): Promise<Rows> {
   const { cluster, confirmed } = datacenter
   const third = thirdOf(datacenter)
@@ -216,7 +216,7 @@ export const phases: Readonly<
   start: [`${startsPerSecond} hosts start each second`, start],
   idle: ['Idle', idle],
   third: ['A third fails and returns', thirdReturns],
-  leader: ['The same, and the leader is killed when a quarter of them is back', leaderDies],
+  leader: ['The same, and the leader is killed once a quarter is back', leaderDies],
   agent: ['A failed agent restarts', agentRestarts],
   joins: [`The leader gets ${5 * joinsPerSecond} joins in 5 s`, joins],
   servers: [`All servers restart after ${awayMs / 1_000} s`, serversRestart],
