@@ -137,7 +137,7 @@ class RuleAuthorizer implements Authorizer {
     return ((this.#readIds ??= {})[resource] ??= this.#hash(this.#describeReads(resource)))
   }
 
-  /** Each exception reverses the answer of what encloses it, so its level adds nothing. */
+  /** The names are enough: an exception below a readable prefix always denies, and any other always allows. */
   #describeReads(resource: ListedResource): string {
     const exceptions = this.#rules.exceptions(resource, 'read', this.#default === 'allow')
     return JSON.stringify([this.#default, exceptions.map(({ isPrefix, name }) => [isPrefix, name])])

@@ -113,6 +113,7 @@ export function startTasks(parts: TaskParts, features: readonly ServerTasks[]): 
   ]
   registry.quota.start(pool)
   return stopAll([
+    () => shared.syncRequestPacer.stop(),
     snapshot.announceIn(pool),
     publishCluster(registry.state, pools),
     publishAgreement(agreement, pool),

@@ -31,7 +31,12 @@ export class SyncRequestPacer {
 
   remove(queue: RequestQueue): void {
     this.#queues.delete(queue)
-    if (this.#queues.size > 0) return
+    if (this.#queues.size === 0) this.stop()
+  }
+
+  /** Drops all waiting requests. */
+  stop(): void {
+    this.#queues.clear()
     this.#cancelBatch?.()
     this.#cancelBatch = undefined
   }

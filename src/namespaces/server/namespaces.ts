@@ -4,7 +4,7 @@ import { Cancellation } from '../../base/cancellation.ts'
 import { Listeners } from '../../base/listeners.ts'
 import { defaultNamespace } from '../../base/rules/namespace.ts'
 import type { Shutdown } from '../../base/shutdown.ts'
-import { stopAll, type Stop } from '../../base/stop.ts'
+import type { Stop } from '../../base/stop.ts'
 import type { AgentConfig } from '../../config/config.ts'
 import type { Namespaces, NamespaceUsage } from '../../ports/namespaces.ts'
 import type { Registry } from '../../ports/registry.ts'
@@ -49,14 +49,10 @@ export interface ServedNamespace<Api> {
   stopTasks?: Stop | undefined
 }
 
-/** Enough for all attempts of a sync request, even with thousands of hosts, if one namespace has the whole rate. */
-const notifyMs = 15_000
-
 export class ServerNamespaces<Api extends NamespaceApi> implements Namespaces {
   readonly root: ServerRegistry
   readonly #parts: Parts<Api>
   readonly #changes = new Listeners()
-  readonly #running = new Cancellation()
   #served: ReadonlyMap<string, ServedNamespace<Api>> = new Map()
   /** Set while tasks run, which needs gossip. */
   #shared: SharedTaskParts | undefined
@@ -79,7 +75,6 @@ export class ServerNamespaces<Api extends NamespaceApi> implements Namespaces {
     for (const served of this.#served.values()) this.#startTasks(served)
     return () => {
       this.#shared = undefined
-      this.#running.cancel()
       for (const served of this.#served.values()) stopTasks(served)
     }
   }
@@ -121,19 +116,14 @@ export class ServerNamespaces<Api extends NamespaceApi> implements Namespaces {
       return [name, known?.registry.state === store ? known : this.#serve(store, root)] as const
     })
     this.#served = new Map(current)
-    // A restore affects all namespaces at once, and they share one rate of sync requests.
-    const notifyAllMs = notifyMs * new Set([...before.values(), ...this.#served.values()]).size
     for (const [name, served] of before) {
       // The report makes a changed limit apply to the next write.
       if (this.get(name) === served) served.registry.quota.report()
-      else {
-        close(served)
-        this.#notifyHosts(served, notifyAllMs)
-      }
+      else this.#close(served)
     }
     for (const served of this.#served.values()) {
       const { restores } = served.registry.state
-      if (served.restores !== restores) this.#notifyHosts(served, notifyAllMs)
+      if (served.restores !== restores) this.#notifyHosts(served)
       served.restores = restores
     }
     this.#changes.notify()
@@ -161,13 +151,16 @@ export class ServerNamespaces<Api extends NamespaceApi> implements Namespaces {
     return served
   }
 
-  #notifyHosts(served: ServedNamespace<Api>, withinMs: number): void {
-    if (!this.#shared) return
-    const end: Stop = stopAll([
-      notifyHosts(this.#shared, served),
-      this.#parts.registryParts.tools.clock.after(withinMs, () => end()),
-      this.#running.onCancel(() => end()),
-    ])
+  #close(served: ServedNamespace<Api>): void {
+    served.lifetime.cancel()
+    stopTasks(served)
+    // An API that is still opening adds more gauges and conditions.
+    void served.opened.then(() => served.scope.shutdown.run())
+    this.#notifyHosts(served)
+  }
+
+  #notifyHosts(served: ServedNamespace<Api>): void {
+    if (this.#shared) notifyHosts(this.#shared, served)
   }
 
   #startTasks(served: ServedNamespace<Api>): void {
@@ -176,13 +169,6 @@ export class ServerNamespaces<Api extends NamespaceApi> implements Namespaces {
     const versionLimits = this.#parts.config.limits.versions
     served.stopTasks = startNamespaceTasks({ ...this.#shared, registry, scope, versionLimits }, api.tasks)
   }
-}
-
-function close(served: ServedNamespace<unknown>): void {
-  served.lifetime.cancel()
-  stopTasks(served)
-  // An API that is still opening adds more gauges and conditions.
-  void served.opened.then(() => served.scope.shutdown.run())
 }
 
 function stopTasks(served: ServedNamespace<unknown>): void {

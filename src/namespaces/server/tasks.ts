@@ -38,20 +38,16 @@ export function startNamespaceTasks(
 /**
  * Asks the hosts of a deleted or restored namespace to sync. If the name is created again soon, an idle agent
  * would otherwise not notice that its instances are missing until its next periodic sync. And a backup may have
- * instances of an agent that no longer syncs there at all, which would look healthy until then.
+ * instances of an agent that no longer syncs there at all, which would look healthy until then. The
+ * requests end after their last attempt, or when the server stops its pacer.
  */
 export function notifyHosts(
   { leader }: SharedTaskParts,
   { registry, scope }: Pick<TaskParts, 'registry' | 'scope'>,
-): Stop {
+): void {
+  if (leader.raft.status().role !== 'leader') return
   const pool = membersIn(registry, leader.pool)
-  const requests = new SyncRequests({
-    pool,
-    pacer: leader.syncRequestPacer,
-    clock: leader.clock,
-    log: scope.tools.log,
-  })
-  if (leader.raft.status().role === 'leader')
-    for (const { name, status } of pool.members()) if (status === 'alive') requests.add(name)
-  return () => requests.stop()
+  const { syncRequestPacer: pacer, clock } = leader
+  const requests = new SyncRequests({ pool, pacer, clock, log: scope.tools.log })
+  for (const { name, status } of pool.members()) if (status === 'alive') requests.add(name)
 }

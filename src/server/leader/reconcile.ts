@@ -57,7 +57,7 @@ export class CatalogReconciler implements Job {
   readonly #parts: ReconcilerParts
   /** Since when this server has been the leader with reliable gossip. */
   #informedSinceMs: number
-  #members = new MemberIndex()
+  #index: MemberIndex | undefined
   readonly #pending = new Set<string>()
   /** Members that gossip has removed permanently and that must be removed from the catalog. */
   readonly #reaped = new Set<string>()
@@ -87,6 +87,11 @@ export class CatalogReconciler implements Job {
       this.#requestSync(member)
     }
     this.#returning = new ReturningNodes({ ...parts, state: parts.registry.state, onReturn, onDue })
+  }
+
+  /** Events can come before the first pass, which may have to wait for other namespaces. */
+  get #members(): MemberIndex {
+    return (this.#index ??= new MemberIndex(this.#parts.pool.members()))
   }
 
   start(wake: () => void): Stop {
@@ -160,7 +165,7 @@ export class CatalogReconciler implements Job {
   #addAll(): void {
     const { pool, registry } = this.#parts
     const members = pool.members()
-    this.#members = new MemberIndex(members)
+    this.#index = new MemberIndex(members)
     for (const { name } of members) this.#pending.add(name)
     for (const { id, node } of registry.state.checksInState('any').run().value) {
       if (id === serfHealth) this.#pending.add(node)

@@ -19,6 +19,7 @@ export class WriteBudget {
   /** In the order of their turns. A namespace has one batch at a time. */
   readonly #waiting: ((membersMax: number) => void)[] = []
   #free = inFlightMax
+  #batchesInFlight = 0
   #lastNamespace: string | undefined
   #isScheduled = false
 
@@ -31,7 +32,7 @@ export class WriteBudget {
    * fails. A namespace that has the budget to itself never waits.
    */
   run(namespace: string | undefined, start: StartBatch): Promise<void> {
-    const isAlone = namespace === this.#lastNamespace && this.#waiting.length === 0 && this.#free > 0
+    const isAlone = namespace === this.#lastNamespace && this.#waiting.length + this.#batchesInFlight === 0
     if (isAlone) return this.#runBatch(namespace, start, this.#free)
     return new Promise((resolve) => {
       this.#waiting.push((membersMax) => resolve(this.#runBatch(namespace, start, membersMax)))
@@ -43,8 +44,10 @@ export class WriteBudget {
     this.#lastNamespace = namespace
     const batch = start(membersMax)
     this.#free -= batch.length
+    this.#batchesInFlight++
     const results = await Promise.allSettled(batch)
     this.#free += batch.length
+    this.#batchesInFlight--
     this.#schedule()
     for (const result of results) if (result.status === 'rejected') throw result.reason
   }
@@ -55,11 +58,15 @@ export class WriteBudget {
     this.#clock.soon(this.#admit)
   }
 
-  /** Each waiting namespace may take an equal part, so that none has to wait for a second commit. */
+  /**
+   * The waiting namespaces divide what is free, so that none has to wait for a second commit. They also leave a part for
+   * those in flight. Otherwise dev would take its 127 places again after each commit, and prod only ever get back its one.
+   */
   readonly #admit = (): void => {
     const slice = new TimeSlice(this.#clock)
     while (this.#waiting.length > 0 && this.#free > 0) {
-      const membersMax = Math.ceil(this.#free / this.#waiting.length)
+      const equalPart = inFlightMax / (this.#waiting.length + this.#batchesInFlight)
+      const membersMax = Math.ceil(Math.min(equalPart, this.#free / this.#waiting.length))
       this.#waiting.shift()?.(membersMax)
       if (slice.isUsedUp) break
     }

@@ -78,3 +78,12 @@ test('a namespace that stops does not stop the others, and the last one leaves n
   all[1]?.requests.stop()
   expect(clock.pending).toBe(0)
 })
+
+test('a server that stops drops the requests that nobody else stops', () => {
+  const clock = new ManualClock()
+  const pacer = new SyncRequestPacer(clock)
+  const { requests } = world(['a', 'b'], clock, pacer)
+  for (const name of ['a', 'b']) requests.add(name)
+  pacer.stop()
+  expect(clock.pending).toBe(0)
+})

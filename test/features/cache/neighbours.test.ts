@@ -1,6 +1,7 @@
 /** The streams of one host in several namespaces are confirmed in one message. Each `TestServer` stands for a namespace. */
 import { expect, test } from 'vitest'
 import { streamRequest } from '../../../src/features/cache/protocol.ts'
+import { Pacer } from '../../../src/features/cache/server/pacer.ts'
 import type { Peer } from '../../../src/ports/request.ts'
 import { ManualClock } from '../../support/manual-clock.ts'
 import { settle } from '../../support/settle.ts'
@@ -27,7 +28,13 @@ function world() {
     await settle()
     return { timesMs, close: () => request.cancellation.cancel() }
   }
-  return { pass, follow, dev: new TestServer(clock), prod: new TestServer(clock) }
+  const pacer = new Pacer(clock, () => 2)
+  const serverOf = (namespace: string): TestServer => {
+    const server = new TestServer(clock, undefined, pacer)
+    Object.assign(server.registry, { namespace })
+    return server
+  }
+  return { pass, follow, dev: serverOf('dev'), prod: serverOf('prod') }
 }
 
 const gapsOf = (timesMs: readonly number[]): number[] =>
@@ -78,4 +85,16 @@ test('closed streams leave their places to new ones', async () => {
   const last = await follow(prod, peer)
   await pass(3_000)
   expect(last.timesMs.at(-1)).toBe(first.timesMs.at(-1))
+})
+
+test("a storm that uses up the server's rate delays no change in another namespace", async () => {
+  const { pass, follow, dev, prod } = world()
+  for (let count = 0; count < 700; count++) await follow(dev, connection())
+  const quiet = await follow(prod, connection())
+  await pass(50)
+  dev.register('web')
+  for (let turn = 0; turn < 30; turn++) await settle()
+  prod.register('web')
+  for (let turn = 0; turn < 5; turn++) await settle()
+  expect(quiet.timesMs).toEqual([0, 50])
 })

@@ -33,10 +33,10 @@ export class TestServer {
   readonly api: ApiHandler
   readonly gauges = new Map<string, () => number | undefined>()
 
-  constructor(clock: ManualClock, access?: AccessControl) {
+  constructor(clock: ManualClock, access?: AccessControl, pacer = new Pacer(clock, () => 1)) {
     const metrics = { ...silentMetrics, gauge: this.gauges.set.bind(this.gauges) }
     const cacheHandlers: typeof queryHandlers = (core) =>
-      bindFeatureRoutes(cacheRoutes, undefined, new Publisher(core, metrics, new Pacer(clock, () => 1)))
+      bindFeatureRoutes(cacheRoutes, undefined, new Publisher(core, metrics, pacer))
     const parts = { registry: this.registry, clock, random: seededRandom(1), log, metrics, access, routes }
     const overrides: typeof queryHandlers = (core) =>
       bindFeatureRoutes(overrideRoutes, overrideHandlers, core)

@@ -31,7 +31,12 @@ const foreignChanges = new Listeners<[string]>()
 const nothingToDo = (): (() => void) => () => {}
 
 /** A leader whose writes are applied at once. */
-function lead(pool: FakePool, clock = new ManualClock(), expectsAgents = (): boolean => false): Registry {
+function lead(
+  pool: FakePool,
+  clock = new ManualClock(),
+  expectsAgents = (): boolean => false,
+  writeBudget = new WriteBudget(clock),
+): Registry {
   const log = new Registry()
   const status = { role: 'leader', ready: true, applied: 1, configuration: { servers: [] } }
   const registry: Partial<ServerRegistry> = {
@@ -54,7 +59,7 @@ function lead(pool: FakePool, clock = new ManualClock(), expectsAgents = (): boo
     autopilot: { settings: anAutopilot() } as unknown as Autopilot,
     sessions: { task: () => ({ run: async () => {} }) } as unknown as SessionKeeper,
     pool: pool.pool,
-    writeBudget: new WriteBudget(clock),
+    writeBudget,
     syncRequestPacer: new SyncRequestPacer(clock),
     expectsAgents,
     isGossipReliable: () => isGossipReliable,
@@ -367,3 +372,17 @@ test.each([
     expect(nodesIn(log)).toEqual(expected)
   },
 )
+
+test('an agent is asked to sync while the first pass still waits for another namespace', async () => {
+  const agent = { ...client('one'), tags: { role: 'node', id: 'one', proconsul: '0.10.0' } }
+  const [pool, clock] = [new FakePool(serverMember('server', 'dc1'), agent), new ManualClock()]
+  const budget = new WriteBudget(clock)
+  void budget.run('dev', (length) => Array.from({ length }, () => new Promise(() => {})))
+  await new Promise((resume) => setImmediate(resume))
+  const log = lead(pool, clock, undefined, budget)
+  start()
+  await settled(log)
+  foreignChanges.notify('one')
+  expect(nodesIn(log)).toEqual([])
+  expect(pool.orders).toContain('ask one')
+})

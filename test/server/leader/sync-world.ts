@@ -53,7 +53,6 @@ export class SyncWorld {
       raft: { status: () => expect.unreachable() },
       registry: {
         ...registry,
-        namespace: undefined,
         foreignChanges: new Listeners(),
         agentSync: this.tickets,
       },

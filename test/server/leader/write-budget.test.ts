@@ -50,7 +50,7 @@ test('a failure in prod is in the next commit, however long the backlog of dev i
   void reconcile('dev', 10_000)
   await settle()
   void reconcile('prod', 3)
-  expect([await nextCommit(), await nextCommit()]).toEqual([{ dev: 128 }, { prod: 3, dev: 125 }])
+  expect([await nextCommit(), await nextCommit()]).toEqual([{ dev: 128 }, { prod: 3, dev: 64 }])
 })
 
 test('many namespaces together have no more writes in flight than one, and all get their turn', async () => {
@@ -90,4 +90,23 @@ test('a batch that throws does not stop the other namespaces', async () => {
   void reconcile('prod', 1)
   expect(await nextCommit()).toEqual({ prod: 1 })
   await failed
+})
+
+test('a namespace whose commits alternate with those of a storm gets its half', async () => {
+  const budget = new WriteBudget(new ManualClock())
+  /** Resolves with the size of the batch, and the function that commits it. */
+  const batch = (namespace: string, members: number) =>
+    new Promise<{ size: number; commit: () => void }>((started) => {
+      void budget.run(namespace, (membersMax) => {
+        const { promise, resolve: commit } = Promise.withResolvers<void>()
+        const size = Math.min(members, membersMax)
+        started({ size, commit })
+        return Array.from({ length: size }, () => promise)
+      })
+    })
+  const [prod, dev] = [await batch('prod', 1), await batch('dev', 1_000)]
+  dev.commit()
+  await batch('dev', 1_000)
+  prod.commit()
+  expect((await batch('prod', 1_000)).size).toBe(64)
 })

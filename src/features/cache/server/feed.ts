@@ -47,7 +47,7 @@ function refusedContent(refused: NonNullable<Marks['refused']>): Content {
 export class Feed {
   readonly source: Source
   readonly #subject: Subject
-  /** Any of the tokens. Undefined if they may see everything. */
+  /** The token that opened the feed, which filters for all that share it. Undefined if they may see everything. */
   readonly #viewer: Authorizer | undefined
   readonly #encode: (row: unknown) => unknown
   #content: Content | undefined

@@ -11,7 +11,10 @@ import { sourceOf } from './sources.ts'
 
 /** Shorter lines are copied into one chunk. Longer ones are shared between all hosts. */
 const joinedBytesMax = 16_384
-/** A stream that has been quiet for this long joins the next message of its connection. At most half the time between two confirmations. */
+/**
+ * A stream that has been quiet for this long joins the next message of its connection. That is under half the time between
+ * two confirmations, so of any two streams, one is always ready to join the other.
+ */
 const joinsAfterMs = 0.4 * confirmMs
 
 export interface StreamParts {

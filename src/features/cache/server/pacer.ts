@@ -3,7 +3,7 @@ import type { Clock } from '../../../base/clock.ts'
 const periodMs = 100
 /** Sending this many messages takes about half of the period. */
 const perPeriod = 500
-/** Streams, not messages. Raft's heartbeats use the same event loop. */
+/** How many streams may send in one turn of the event loop, which Raft's heartbeats use too. */
 const perTurn = 64
 
 /** Sends one message, and returns how many streams have a part in it. */
