@@ -1,7 +1,7 @@
 /**
  * Measures three real servers among thousands of simulated hosts, at rest and on their worst day. This needs root.
  *
- *     node scripts/run.mjs bench/datacenter.ts [--hosts=3000] [--only=production] [--rest=30] [--away=120] [--starts=25] [--join-every=20]
+ *     node scripts/run.mjs bench/datacenter.ts [--hosts=1000] [--only=production] [--rest=30] [--away=120] [--starts=25] [--join-every=20]
  *                                              [--phases=idle,third,leader,agent,joins,servers]
  *
  * `--only` names the set-ups, each of which gets a column:
@@ -26,7 +26,7 @@ import { option, textOption } from './option.ts'
 import { inOwnNetwork } from './own-network.ts'
 import { titleOf } from './products.ts'
 
-const size = option('hosts', 3_000)
+const size = option('hosts', 1_000)
 
 /** The names that an option lists. Throws if one is not known. */
 function chosen(name: string, known: readonly string[], usual = known): readonly string[] {
