@@ -85,16 +85,8 @@ export function startTasks(parts: TaskParts, features: readonly ServerTasks[]): 
   const repair = new GossipRepair({ raft, servers, pool, clock, joiner: joiners.lan })
   parts.conditions.add(() => repair.conditions())
   const [{ expectsAgents }, { isGossipReliable }] = [snapshot, repair]
-  const shared = {
-    raft,
-    autopilot,
-    pool: ownPool,
-    clock,
-    expectsAgents,
-    isGossipReliable,
-    writeBudget: new WriteBudget(clock),
-    syncRequestPacer: new SyncRequestPacer(clock),
-  }
+  const budgets = { writeBudget: new WriteBudget(clock), syncRequestPacer: new SyncRequestPacer(clock) }
+  const shared = { raft, autopilot, pool: ownPool, clock, expectsAgents, isGossipReliable, ...budgets }
   const leaderTasks = [
     ...coreLeaderTasks(
       { ...shared, registry, sessions: registry.sessions, repeat, log },
