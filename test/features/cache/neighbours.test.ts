@@ -34,7 +34,7 @@ function world() {
     Object.assign(server.registry, { namespace })
     return server
   }
-  return { pass, follow, dev: serverOf('dev'), prod: serverOf('prod') }
+  return { pass, follow, pacer, dev: serverOf('dev'), prod: serverOf('prod') }
 }
 
 const gapsOf = (timesMs: readonly number[]): number[] =>
@@ -97,4 +97,21 @@ test("a storm that uses up the server's rate delays no change in another namespa
   prod.register('web')
   for (let turn = 0; turn < 5; turn++) await settle()
   expect(quiet.timesMs).toEqual([0, 50])
+})
+
+test('the pacer learns how many streams a message had', async () => {
+  const { pass, follow, pacer, dev, prod } = world()
+  const [add, counts] = [pacer.add.bind(pacer), new Set<number>()]
+  pacer.add = (namespace, send) =>
+    add(namespace, () => {
+      const streams = send()
+      counts.add(streams)
+      return streams
+    })
+  const peer = connection()
+  await follow(dev, peer)
+  await pass(450)
+  await follow(prod, peer)
+  await pass(500)
+  expect([...counts]).toEqual([2])
 })

@@ -40,6 +40,13 @@ test.each([
   host.cache.stop()
 })
 
+test('a reply is not shared by tokens that read the same catalog, because its handler may check other rules', async () => {
+  const host = new TestHost({ access: tokens({ one: readsApps, other: `${readsApps} acl = "read"` }).access })
+  for (const secret of ['one', 'other', 'one', 'other']) await host.get('/v1/catalog/overrides?stale', secret)
+  expect(feedsOf(host)).toBe(2)
+  host.cache.stop()
+})
+
 const anyRule = (resources: readonly string[], names: readonly string[]): fc.Arbitrary<string> =>
   fc
     .tuple(

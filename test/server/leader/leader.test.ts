@@ -386,3 +386,17 @@ test('an agent is asked to sync while the first pass still waits for another nam
   expect(nodesIn(log)).toEqual([])
   expect(pool.orders).toContain('ask one')
 })
+
+test('a pass whose term has ended while it waited for another namespace writes nothing', async () => {
+  const [pool, clock] = [new FakePool(serverMember('server', 'dc1'), client('one')), new ManualClock()]
+  const [budget, commit] = [new WriteBudget(clock), Promise.withResolvers<void>()]
+  void budget.run('dev', (length) => Array.from({ length }, () => commit.promise))
+  await new Promise((resume) => setImmediate(resume))
+  const log = lead(pool, clock, undefined, budget)
+  start()
+  await settled(log)
+  stop?.()
+  commit.resolve()
+  await settled(log)
+  expect(nodesIn(log)).toEqual([])
+})
