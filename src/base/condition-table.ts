@@ -390,6 +390,28 @@ export const conditionTable = {
     "[A proxy](mesh/proxy-status.md) has rejected an update. If it rejected a service's authorization or TLS rules, that service is closed",
     'Correct the entry or the registration that causes it',
   ),
+
+  // Peering
+  'peering-down': action(
+    'A peering has had no working stream for a minute, was deleted by the peer, or was restored without its secrets. Its imports keep their last health status',
+    'Run `proconsul peering read -name=NAME`, which shows the cause',
+  ),
+  'peering-incomplete': action(
+    'Some instances do not cross a peering, because they are invalid, exceed a limit, or the peer rejects them',
+    'Correct the instances that the message names, export fewer, or raise the quota',
+  ),
+  'peering-port-closed': action(
+    'A server cannot listen for peers',
+    'Free the port, or change `ports.peering`',
+  ),
+  'shared-name-conflict': action(
+    'A shared name has local instances, which no lookup returns',
+    'Rename them, or run `proconsul peering use -remove`',
+  ),
+  'shared-name-empty': action(
+    'For a minute, a shared name has had no imported instance, or only critical ones',
+    'Check the service and its export at the peer',
+  ),
   'proxy-outdated': action(
     'A proxy has been out of sync with its agent for 30 s, and keeps its last configuration',
     'Fix the cause in the message, or restart the proxy if it hangs',

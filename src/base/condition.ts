@@ -13,6 +13,8 @@ export interface Condition<Code extends ConditionCode = ConditionCode> {
   readonly affectedCount?: number
   /** Absent in `default`. The message names it too. */
   readonly namespace?: string
+  /** The peering that it concerns. The message names it too. */
+  readonly peer?: string
   /** Only if the condition stands for the same one in several namespaces. */
   readonly namespaceCount?: number
   /** Those of its namespaces that get an alert of their own. `default` and any others share the alert of the code. */

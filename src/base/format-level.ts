@@ -113,4 +113,6 @@ export const gates = {
   productionMark: 9,
   /** A condition has a row for each namespace, and a host's row records where it has instances. */
   namespaceAlerts: 9,
+  /** Peerings and their imports, and peers in prepared queries. */
+  peering: 9,
 } as const

@@ -14,6 +14,7 @@ import { kubernetes } from './kubernetes/feature.ts'
 import { mesh } from './mesh/feature.ts'
 import { notifications } from './notifications/feature.ts'
 import { overrides } from './overrides/feature.ts'
+import { peering } from './peering/feature.ts'
 import { protection } from './protection/feature.ts'
 import { queries } from './queries/feature.ts'
 import { webUi } from './web-ui/feature.ts'
@@ -33,6 +34,7 @@ export const features: readonly Feature[] = [
   consumers,
   docker,
   kubernetes,
+  peering,
   ...mesh,
 ]
 

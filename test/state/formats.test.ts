@@ -61,6 +61,9 @@ const commands: Readonly<Record<Command['type'], readonly [byte: number, level: 
   'claim-entries': [191, 6],
   'put-namespace': [195, 8],
   'delete-namespace': [196, 8],
+  'change-peering': [200, 9],
+  'change-imports': [201, 9],
+  'sweep-imports': [202, 9],
 }
 
 test.each(Object.entries(commands))(
@@ -127,6 +130,8 @@ test('the numbers of snapshot record kinds never change', () => {
     ['pause of mesh gateways', 175, 5],
     ['expired cluster service', 192, 6],
     ['namespace', 195, 8],
+    ['peering', 200, 9],
+    ['imported instance', 201, 9],
   ])
 })
 

@@ -226,7 +226,12 @@ type Declaration<Row, Unique extends string, Group extends string> = Writes<Row>
   readonly isNewAfterRestore?: true
   /** The records after a user's restore, in place of the `saved` ones. Only the leader calls it, and sends the result. */
   readonly afterRestore?: (
-    records: { readonly saved: readonly Row[]; readonly present: readonly Row[] },
+    records: {
+      readonly saved: readonly Row[]
+      readonly present: readonly Row[]
+      /** The present records of another table of the namespace. */
+      presentIn<Other extends Stamped>(table: TableRef<Other>): readonly Other[]
+    },
     restore: Restore & { readonly index: number; readonly savedLevel: number },
   ) => readonly Row[]
   /** The format level from which `afterRestore` applies, if that is above the level of the table. */

@@ -28,7 +28,7 @@ import { SnapshotReader } from './snapshot-reader.ts'
 import { SnapshotFootprint } from '../usage/snapshot-footprint.ts'
 import { recordBytes } from '../usage/footprint.ts'
 import type { Schema } from '../schema/schema.ts'
-import type { Restore, Table } from '../schema/table.ts'
+import type { Restore, Table, TableRef } from '../schema/table.ts'
 import { tableTopic } from '../schema/table-topics.ts'
 import { serviceNamesTopic } from '../topics.ts'
 
@@ -99,7 +99,7 @@ export function adoption(schema: Schema, owner: Owner): Adoption {
     if (kind === kinds.indexOffset) return
     if (kind === kinds.head) savedLevel = (body as Head).format
     if (kind === kinds.end)
-      for (const frame of framesAfterRestore(held, owner, offset, savedLevel)) add(...frame)
+      for (const frame of framesAfterRestore(schema, held, owner, offset, savedLevel)) add(...frame)
     if (kind === kinds.end) return add(kind, { records: count } satisfies End)
     const topic = kind === kinds.scope ? (body as IndexRow)[0] : ''
     // Below this level the topic never moves, so its first answer would stay forever.
@@ -152,6 +152,7 @@ function heldTables({ tables }: Schema, { restore, formatLevel }: Owner): Readon
 }
 
 function* framesAfterRestore(
+  schema: Schema,
   held: ReadonlyMap<Table, Stamped[]>,
   owner: Owner,
   offset: number,
@@ -159,11 +160,14 @@ function* framesAfterRestore(
 ): Generator<Frame> {
   const { restore, position } = owner
   if (!restore) return
+  const presentIn = <Row extends Stamped>({ name }: TableRef<Row>): readonly Row[] =>
+    owner.recordsOf(schema.table(name)) as readonly Row[]
   for (const [table, saved] of held) {
     const present = owner.recordsOf(table)
     // The log entry of the restore has at least this index.
     const index = present.reduce((most, each) => Math.max(most, each.modifyIndex), position + offset) + 1
-    const records = table.afterRestore?.({ saved, present }, { ...restore, index, savedLevel }) ?? []
+    const records =
+      table.afterRestore?.({ saved, present, presentIn }, { ...restore, index, savedLevel }) ?? []
     for (const record of records) yield [table.snapshotKind, record]
     yield [kinds.scope, [tableTopic(table), index] satisfies IndexRow]
   }

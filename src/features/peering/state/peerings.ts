@@ -1,0 +1,186 @@
+/** The peerings of one namespace, with their secrets. Pure. */
+import { gates } from '../../../base/format-level.ts'
+import { field, internal, record, stamps } from '../../../records/record.ts'
+import { choice, count, flag, labels, text, texts, type TypeOf } from '../../../records/types.ts'
+import { table, type CommandDeclaration, type Table, type Unstamped } from '../../../state/schema/table.ts'
+import { foldCase } from '../../../state/topics.ts'
+
+const dialerFields = {
+  /** The acceptor's `id`. */
+  peerId: field('PeerID', text),
+  serverName: field('PeerServerName', text),
+  roots: field('PeerCAPems', texts),
+  addresses: field('PeerServerAddresses', texts),
+  /** If there are any, they replace `addresses`. */
+  manualAddresses: field('ManualServerAddresses', texts),
+  streamSecret: internal(text),
+}
+
+const acceptorFields = {
+  certificate: internal(text),
+  privateKey: internal(text),
+  /** Of the secret in the newest token, until that is used. */
+  tokenHash: internal(text),
+  /** 0 for a token that never expires. */
+  tokenExpiresMs: internal(count),
+  /** Of the stream secret that a token was exchanged for. It replaces the active one when a stream first presents it. */
+  pendingHash: internal(text),
+  activeHash: internal(text),
+}
+
+const peering = record({
+  id: field('ID', text),
+  name: field('Name', text),
+  meta: field('Meta', labels),
+  state: field('State', choice('PENDING', 'ESTABLISHING', 'ACTIVE', 'FAILING', 'TERMINATED')),
+  stateSinceMs: field('StateSinceMs', count),
+  /** The peer's datacenter. */
+  datacenter: field('Datacenter', text),
+  /** Case-folded. */
+  sharedNames: field('SharedNames', texts),
+  exports: field('Exports', texts),
+  /** True until a new peering has its first list of services. Rows under its name are those of a predecessor until then. */
+  isListAwaited: internal(flag),
+  /** The case-folded services of that first list whose instances have not been stored yet. */
+  awaited: internal(texts),
+  /** When the timer of `peering-down` started, or 0. */
+  downSinceMs: internal(count),
+  /** Whether that timer has run out. */
+  isDown: internal(flag),
+  /** The namespace of the other half, if that is in this datacenter. */
+  pairedNamespace: internal(text),
+  ...dialerFields,
+  ...acceptorFields,
+  ...stamps,
+})
+
+export type Peering = TypeOf<typeof peering>
+export type PeeringPatch = Partial<Omit<Unstamped<Peering>, 'id' | 'name'>>
+
+/** Commands name the ID too, so that a late one cannot reach a new peering of the same name. */
+export type PeeringRef = Pick<Peering, 'name' | 'id'>
+
+export const withoutRole = {
+  peerId: '',
+  serverName: '',
+  roots: [],
+  addresses: [],
+  manualAddresses: [],
+  streamSecret: '',
+  certificate: '',
+  privateKey: '',
+  tokenHash: '',
+  tokenExpiresMs: 0,
+  pendingHash: '',
+  activeHash: '',
+  pairedNamespace: '',
+} as const satisfies PeeringPatch
+
+const newPeering = {
+  meta: undefined,
+  state: 'PENDING',
+  stateSinceMs: 0,
+  datacenter: '',
+  sharedNames: [],
+  exports: [],
+  isListAwaited: true,
+  awaited: [],
+  downSinceMs: 0,
+  isDown: false,
+  ...withoutRole,
+} as const satisfies Required<PeeringPatch>
+
+export const isDialer = ({ streamSecret }: Pick<Peering, 'streamSecret'>): boolean => streamSecret !== ''
+export const isAcceptor = ({ privateKey }: Pick<Peering, 'privateKey'>): boolean => privateKey !== ''
+
+/** False after a restore on other servers, and after the peer has deleted its half. */
+export const hasSecrets = (each: Peering): boolean => isDialer(each) || isAcceptor(each)
+
+/** Whether readers may see the rows under the peering's name. The leader deletes other rows in the background. */
+export const hasImports = (each: Peering | undefined): each is Peering =>
+  each !== undefined && !each.isListAwaited
+
+/** Whether reads must fail, because an empty answer would be a guess. Without `service`: whether any is awaited. */
+export function isAwaited(each: Peering | undefined, service?: string): boolean {
+  if (!each || each.state === 'TERMINATED') return false
+  if (each.isListAwaited) return true
+  return service === undefined ? each.awaited.length > 0 : each.awaited.includes(foldCase(service))
+}
+
+/** The fields that a change can require to be as its author saw them. */
+export type Expected = Partial<
+  Pick<Peering, 'modifyIndex' | 'state' | 'streamSecret' | 'tokenHash' | 'pendingHash' | 'activeHash'>
+>
+
+export interface ChangePeering extends PeeringRef {
+  readonly type: 'change-peering'
+  readonly verb: 'create' | 'update' | 'delete'
+  readonly patch?: PeeringPatch
+  readonly expected?: Expected
+}
+
+declare module '../../../state/commands/command.ts' {
+  interface FeatureCommands {
+    readonly peerings: ChangePeering
+  }
+}
+
+const changePeering: CommandDeclaration<ChangePeering> = {
+  type: 'change-peering',
+  number: 200,
+  level: gates.peering,
+  growth({ verb, name, id, patch }, state) {
+    if (verb === 'delete') return 0
+    const rows = state.rows(peeringTable)
+    return rows.growth([{ id, name, ...newPeering, ...rows.get(name), ...patch }], [])
+  },
+  // A full registry must still record that a link has failed, and accept a new token for it.
+  mayUseReserve: ({ verb, patch }) => verb === 'update' && !patch?.sharedNames && !patch?.exports,
+  apply({ verb, name, id, patch, expected = {} }, state, index) {
+    const rows = state.rows(peeringTable)
+    const before = rows.get(name)
+    const isIntended = verb === 'create' ? !before : before?.id === id
+    const isAsExpected = Object.entries(expected).every(
+      ([key, value]) => before?.[key as keyof Expected] === value,
+    )
+    const takesName = patch?.sharedNames?.some((each) =>
+      rows.where('shared', each).some((owner) => owner.name !== name),
+    )
+    if (!isIntended || !isAsExpected || takesName) return { done: false }
+    if (verb === 'delete') rows.delete(name, index)
+    else rows.put({ id, name, ...newPeering, ...before, ...patch }, index)
+    return { done: true }
+  },
+}
+
+/** With its secrets, a backup that is restored in staging would take over the link of production. */
+function disconnected(saved: Peering, takenNames: ReadonlySet<string>, nowMs: number): Peering {
+  const isTerminated = saved.state === 'TERMINATED'
+  return {
+    ...saved,
+    ...withoutRole,
+    peerId: saved.peerId,
+    sharedNames: saved.sharedNames.filter((name) => !takenNames.has(name)),
+    ...(!isTerminated && { state: 'FAILING', stateSinceMs: nowMs, downSinceMs: nowMs, isDown: true }),
+  }
+}
+
+export const peeringTable: Table<Peering, never, 'shared'> = table<Peering, never, 'shared'>({
+  name: 'peering',
+  record: peering,
+  key: ({ name }) => name,
+  groups: { shared: ({ sharedNames }) => sharedNames },
+  command: [changePeering],
+  snapshotKind: 200,
+  level: gates.peering,
+  consul: 'none',
+  decodedAs: 'Peering',
+  afterRestore({ saved, present }, { index, time }) {
+    const existing = new Set(present.map(({ name }) => name))
+    const takenNames = new Set(present.flatMap(({ sharedNames }) => sharedNames))
+    const returning = saved
+      .filter(({ name }) => !existing.has(name))
+      .map((each) => ({ ...disconnected(each, takenNames, time * 1_000), modifyIndex: index }))
+    return [...present, ...returning]
+  },
+})
