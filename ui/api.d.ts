@@ -7253,6 +7253,10 @@ export interface Condition {
   Nodes: string[]
   /** Other nodes that it concerns. */
   Affected?: string[]
+  /** With `peering:read`: the peering that it concerns. */
+  Peer?: string
+  /** That peering's namespace, unless it is `default`. */
+  Namespace?: string
 }
 
 /** Something that happened to a server. */
@@ -7332,6 +7336,8 @@ export interface OpenAlert {
   Kind: 'service' | 'node' | 'condition'
   /** Its name, or the condition's code. */
   Name: string
+  /** The peering that a condition concerns. */
+  Peer?: string
   /** The worst that was reported. */
   Status: 'warning' | 'critical'
   /** When the oldest of its open failures began. */

@@ -1,6 +1,6 @@
 /** What an agent reports to the leader about its conditions. Each report replaces the previous one. */
 import { conditionTable } from '../base/condition-table.ts'
-import { partsOf, type Condition, type ConditionPart } from '../base/condition.ts'
+import { partsOf, type Condition, type ConditionPart, type PeerPart } from '../base/condition.ts'
 import { failure } from '../base/failure.ts'
 import { defaultNamespace, namespaceFault, namespacesMax } from '../base/rules/namespace.ts'
 import { apiRequest, type ApiRequest } from './request.ts'
@@ -21,6 +21,10 @@ const partLengthMax = 256
 const reporterLengthMax = 1_024
 /** JSON takes at most six bytes for a character. A leader of 0.9.0 refuses a larger report. */
 const bodyBytesMax = conditionsMax * (6 * messageLengthMax + 100)
+/** Each of a datacenter's 256 peerings can have four conditions. */
+const peersMax = 4 * 256
+/** Peers get room of their own, because a datacenter with peerings has no server of 0.9.0. */
+const withPeersBytesMax = bodyBytesMax + peersMax * (6 * partLengthMax + 200)
 
 /** Leaves out codes of later releases, and keeps those that need action if there are too many. */
 function withinLimits(conditions: readonly Condition[]): Condition[] {
@@ -31,9 +35,11 @@ function withinLimits(conditions: readonly Condition[]): Condition[] {
     .slice(0, conditionsMax)
   // All rows get their room first, so that the parts of one code cannot push out another code.
   let freeBytes = bodyBytesMax - bytesOf(kept.map((each) => ({ ...rowOf(each), parts: [] })))
+  let freePeers = peersMax
   return kept.map((condition) => {
     const parts = validParts(condition).filter((part) => (freeBytes -= bytesOf(part) + 1) >= 0)
-    return { ...rowOf(condition), ...(parts.length > 0 && { parts }) }
+    const peers = validPeers(condition).filter(() => --freePeers >= 0)
+    return { ...rowOf(condition), ...(parts.length > 0 && { parts }), ...(peers.length > 0 && { peers }) }
   })
 }
 
@@ -58,10 +64,25 @@ function validParts(condition: Condition): readonly ConditionPart[] {
 }
 
 const isPart = (part: Partial<ConditionPart> | null): part is ConditionPart =>
+  typeof part?.message === 'string' && isOtherNamespace(part.namespace)
+
+const isOtherNamespace = (name: unknown): boolean =>
+  typeof name === 'string' && name !== defaultNamespace && namespaceFault(name) === undefined
+
+function validPeers(condition: Condition): readonly PeerPart[] {
+  const given: unknown = condition.peers
+  return (Array.isArray(given) ? given.filter(isPeerPart) : []).map(({ peer, namespace, message }) => ({
+    peer,
+    ...(namespace && { namespace }),
+    ...detailsOf({ message }, partLengthMax),
+  }))
+}
+
+const isPeerPart = (part: Partial<PeerPart> | null): part is PeerPart =>
   typeof part?.message === 'string' &&
-  typeof part.namespace === 'string' &&
-  part.namespace !== defaultNamespace &&
-  namespaceFault(part.namespace) === undefined
+  typeof part.peer === 'string' &&
+  /^[a-z\d-]{1,63}$/.test(part.peer) &&
+  (part.namespace === undefined || isOtherNamespace(part.namespace))
 
 type Details = Omit<ConditionPart, 'namespace'>
 
@@ -90,10 +111,10 @@ export function reporterOf({ headers }: ApiRequest): Reporter | undefined {
 
 /** Throws `api.bad-request`. */
 export function decodeReport(body: Buffer): Condition[] {
-  const rows = body.length > bodyBytesMax ? undefined : parse(body)
+  const rows = body.length > withPeersBytesMax ? undefined : parse(body)
   if (Array.isArray(rows) && rows.every(isCondition)) return withinLimits(rows)
   throw failure('api.bad-request', {
-    reason: `the body is not a list of conditions within ${bodyBytesMax} bytes`,
+    reason: `the body is not a list of conditions within ${withPeersBytesMax} bytes`,
   })
 }
 

@@ -1,7 +1,7 @@
 /** A leader of 0.9.0 reads the reports of this release. */
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { mergeNamespaces } from '../../src/agent/telemetry/merge-conditions.ts'
+import { mergeConditions } from '../../src/agent/telemetry/merge-conditions.ts'
 import type { ConditionCode } from '../../src/base/condition.ts'
 import { decodeReport, reportRequest } from '../../src/ports/condition-report.ts'
 import { oldSources } from '../support/old-release.ts'
@@ -24,7 +24,7 @@ test.for([
     const raised = codes.flatMap((code) =>
       Array.from({ length: 64 }, (_, at) => ({ code, namespace: `n${at}`, message: letter.repeat(600) })),
     )
-    const { body } = reportRequest({ id: '', node: 'n1' }, mergeNamespaces(raised))
+    const { body } = reportRequest({ id: '', node: 'n1' }, mergeConditions(raised))
     const rows = decodeReport(body)
     expect(rows).toEqual(JSON.parse(body.toString()))
     expect(rows.map(({ namespaceCount }) => namespaceCount)).toEqual(codes.map(() => 64))

@@ -115,6 +115,8 @@ const condition = model(
     Count: integer('The number of agents.'),
     Nodes: texts('The first 100.'),
     'Affected?': texts('Other nodes that it concerns.'),
+    'Peer?': 'With `peering:read`: the peering that it concerns.',
+    'Namespace?': "That peering's namespace, unless it is `default`.",
   },
 )
 const raftEvent = model('RaftEvent', 'Something that happened to a server.', {
@@ -157,6 +159,7 @@ const alertMessage = model('AlertMessage', 'What one watch has reported, in the 
 const openAlert = model('OpenAlert', 'A reported failure that has not recovered.', {
   Kind: choice(['service', 'node', 'condition'], 'What has failed.'),
   Name: "Its name, or the condition's code.",
+  'Peer?': 'The peering that a condition concerns.',
   Status: choice(['warning', 'critical'], 'The worst that was reported.'),
   Since: time('When the oldest of its open failures began.'),
   Messages: list(alertMessage, 'One for each watch.'),

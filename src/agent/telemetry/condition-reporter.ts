@@ -5,7 +5,7 @@ import type { Condition } from '../../base/condition.ts'
 import type { Reporter } from '../../ports/conditions.ts'
 import type { ApiHandler } from '../../ports/request.ts'
 import { reportEveryMs, reportRequest } from '../../ports/condition-report.ts'
-import { conditionKey, mergeNamespaces } from './merge-conditions.ts'
+import { conditionKey, mergeConditions } from './merge-conditions.ts'
 
 interface Parts {
   readonly self: Reporter
@@ -63,7 +63,7 @@ export class ConditionReporter {
     this.#sent = conditions.map(conditionKey)
     this.#sentAtMs = clock.nowMs()
     this.#isInFlight = true
-    const { status } = await ask(reportRequest(self, mergeNamespaces(conditions)))
+    const { status } = await ask(reportRequest(self, mergeConditions(conditions)))
     this.#isInFlight = false
     this.#reconnectedAtMs = status === 200 ? Math.min(this.#reconnectedAtMs, clock.nowMs()) : Infinity
     this.#accepted = status === 200 ? this.#sent : this.#accepted.filter((key) => this.#sent.includes(key))

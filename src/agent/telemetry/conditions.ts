@@ -5,7 +5,7 @@ import type { Logger } from '../../base/logger.ts'
 import type { Metrics } from '../../base/metrics.ts'
 import type { Stop } from '../../base/stop.ts'
 import type { ConditionSink, ConditionSource } from '../../ports/conditions.ts'
-import { conditionKey, mergeNamespaces } from './merge-conditions.ts'
+import { conditionKey, mergeConditions } from './merge-conditions.ts'
 
 interface Tools {
   readonly clock: Clock
@@ -35,7 +35,7 @@ export class Conditions implements ConditionSink {
 
   /** Empty if all is well. */
   current(): readonly Condition[] {
-    return mergeNamespaces(this.#sources.flatMap(({ read }) => read()))
+    return mergeConditions(this.#sources.flatMap(({ read }) => read()))
   }
 
   /** Polls the sources for the log and the metrics. */
@@ -46,7 +46,7 @@ export class Conditions implements ConditionSink {
       cancel = clock.after(pollMs, poll)
       const polled = this.#sources.map(({ read, logsItself }) => ({ found: read(), logsItself }))
       const current = polled.flatMap(({ found }) => found)
-      for (const { code } of mergeNamespaces(current))
+      for (const { code } of mergeConditions(current))
         metrics.meter('agent.condition_seconds', { code }).add(pollMs / 1_000)
       logChanges(polled.flatMap(({ found, logsItself }) => (logsItself ? [] : found)))
       this.#onPoll(current)
@@ -69,10 +69,14 @@ function changeLogger(clock: Clock, log: Logger): (found: readonly Condition[]) 
       log.warn(condition.message, { condition: condition.code })
     }
     const current = new Set(found.map(conditionKey))
-    for (const [key, { code, namespace }] of announced) {
+    for (const [key, { code, namespace, peer }] of announced) {
       if (current.has(key)) continue
       announced.delete(key)
-      log.info('the condition has cleared', { condition: code, ...(namespace && { namespace }) })
+      log.info('the condition has cleared', {
+        condition: code,
+        ...(namespace && { namespace }),
+        ...(peer && { peer }),
+      })
     }
   }
 }

@@ -20,6 +20,9 @@ interface Row {
   readonly Count: number
   readonly Nodes: readonly string[]
   readonly Affected?: readonly string[]
+  readonly Peer?: string
+  /** Only with `Peer`, and absent in `default`. */
+  readonly Namespace?: string
 }
 
 /** A row, unless the token may see none of its nodes. */
@@ -43,7 +46,9 @@ export async function listConditions(
   const node = query.first('node')?.toLowerCase()
   const isWanted = (name: string): boolean => !node || name.toLowerCase() === node
   const own = [
-    ...registry.conditions().map((condition) => ofServer(condition, rights)),
+    ...registry
+      .conditions()
+      .flatMap((condition) => (condition.peers ? ofPeers : ofServer)(condition, rights)),
     ...groups.map((group) =>
       ofClients({ ...group, nodes: group.nodes.filter((each) => isWanted(each.node)) }, rights),
     ),
@@ -69,7 +74,7 @@ export async function listConditions(
   })
 }
 
-function ofServer({ node, code, message, affected }: NodeCondition, rights: Rights): Shown {
+function ofServer({ node, code, message, affected }: NodeCondition, rights: Rights): Required<Shown> {
   const { rows, headers } = rights.shown(affected ?? [], (name) => ({
     resource: 'node',
     access: 'read',
@@ -86,6 +91,16 @@ function ofServer({ node, code, message, affected }: NodeCondition, rights: Righ
     Nodes: [node],
   }
   return { row: affected ? { ...row, Affected: rows.slice(0, affectedMax) } : row, headers }
+}
+
+/** One row for each peering. A token that may not list peerings learns only the code. */
+function ofPeers({ node, code, peers = [] }: NodeCondition, rights: Rights): readonly Shown[] {
+  const { row } = ofServer({ node, code, message: `${code}; details need peering:read` }, rights)
+  if (!rights.allows('peering', 'read')) return [{ row, headers: rights.omissionHeader }]
+  return peers.map(({ peer, namespace, message }) => ({
+    row: { ...row, Message: message, Peer: peer, ...(namespace && { Namespace: namespace }) },
+    headers: {},
+  }))
 }
 
 /** A message may name services and files, so it requires the same permission as on the agent itself. */

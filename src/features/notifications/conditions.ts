@@ -1,9 +1,9 @@
-/** The rows for the conditions that agents report to the leader: one for each code and namespace, however many nodes have it. */
+/** The rows for the conditions that agents report to the leader: one for each code, namespace and peer, however many nodes have it. */
 import { gates } from '../../base/format-level.ts'
 import type { Authorizer } from '../../ports/access.ts'
 import type { ConditionGroup } from '../../ports/conditions.ts'
 import { healthOfNode, isCritical, noCheck, noLabels, recordOf } from './evidence.ts'
-import { conditionPrefix, type Failure } from './records.ts'
+import { conditionPrefix, failureKey, peerCheckId, type Failure } from './records.ts'
 import { listed } from './text.ts'
 import type { StateReader } from '../../state/index.ts'
 import type { Timeline } from '../history/records.ts'
@@ -13,6 +13,12 @@ import { isSilenced } from './silences/table.ts'
 /** The same permissions apply as in the API. `viewer` is undefined if ACLs are disabled. */
 export const seesConditions = (viewer: Authorizer | undefined): boolean =>
   viewer?.allows('operator', 'read', '') ?? true
+
+/** `operator:read` includes this, unless a rule for `peering` denies it. */
+export const seesPeers = (viewer: Authorizer | undefined): boolean =>
+  viewer?.allows('peering', 'read', '') ?? true
+
+export const concernsPeers = ({ nodes }: ConditionGroup): boolean => nodes.some(({ peers }) => peers)
 
 export interface ConditionRow {
   /** Its `instances` is the number of affected nodes, each counted once for every namespace. */
@@ -43,7 +49,46 @@ function byNamespace(group: ConditionGroup): readonly PlacedGroup[] {
   )
 }
 
+const nowhere = { node: '', serviceId: '', serviceName: '', service: '' }
+
 export function conditionRows(
+  groups: readonly ConditionGroup[],
+  viewer: Authorizer | undefined,
+  formatLevel: number,
+): readonly ConditionRow[] {
+  const { true: ofPeers = [], false: others = [] } = Object.groupBy(
+    groups,
+    (each) => `${concernsPeers(each)}`,
+  )
+  return [...nodeRows(others, viewer, formatLevel), ...ofPeers.flatMap((group) => peerRows(group, viewer))]
+}
+
+/**
+ * Whichever server leads reports these, and just after an election the former leader does too. A row therefore
+ * neither names nor counts nodes. Otherwise an election would look like a condition that spreads, and page again.
+ */
+function peerRows(group: ConditionGroup, viewer: Authorizer | undefined): readonly ConditionRow[] {
+  const { code, severity, nodes } = group
+  if (severity !== 'action' || !seesPeers(viewer)) return []
+  const rows = nodes
+    .flatMap(({ peers = [] }) => peers)
+    .map(({ peer, namespace, message }) =>
+      recordOf({
+        ...nowhere,
+        ...noLabels,
+        ...healthOfNode,
+        ...noCheck,
+        checkId: peerCheckId(code, peer),
+        checkName: `${code} for peer ${peer}`,
+        output: message,
+        instances: 1,
+        ...(namespace && { namespace }),
+      }),
+    )
+  return [...new Map(rows.map((row) => [failureKey(row), { row, group }])).values()]
+}
+
+function nodeRows(
   groups: readonly ConditionGroup[],
   viewer: Authorizer | undefined,
   formatLevel: number,
@@ -68,7 +113,6 @@ export function conditionRows(
             instances: visible.reduce((sum, { namespaceCount = 1 }) => sum + namespaceCount, 0),
           }
     const check = { ...noCheck, checkId: conditionPrefix + code, ...about }
-    const nowhere = { node: '', serviceId: '', serviceName: '', service: '' }
     return [
       {
         group: { code, severity, nodes: visible },

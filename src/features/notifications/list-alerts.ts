@@ -14,8 +14,9 @@ import { enclosed, encodeRows } from '../../consul-json/encode.ts'
 import { authorizerIn, type Authorizer } from '../../ports/access.ts'
 import type { ApiReply } from '../../ports/request.ts'
 import type { Query, StateReader } from '../../state/reader.ts'
+import { seesPeers } from './conditions.ts'
 import { openAlerts, type AlertRecords } from './open-alerts.ts'
-import { isCondition, qualified, subjectKey, type Announced } from './records.ts'
+import { isCondition, isOfPeer, qualified, subjectKey, type Announced } from './records.ts'
 import { announcedTable, queueTable } from './tables.ts'
 
 const alertsMax = 1_000
@@ -80,7 +81,10 @@ const seesAgents = (viewer: Authorizer): boolean => viewer.allowsAllBelow('agent
 
 const visibleRecords: Visibility<AlertRecords> = {
   isOpenTo: (viewer) =>
-    seesNodes(viewer) && seesAgents(viewer) && viewer.allowsAllBelow('service', 'read', ''),
+    seesNodes(viewer) &&
+    seesAgents(viewer) &&
+    viewer.allowsAllBelow('service', 'read', '') &&
+    seesPeers(viewer),
   lacksRows: (all, part) => part.announced.length < all.announced.length,
   async partFor(all, viewer) {
     const announced: Announced[] = []
@@ -95,6 +99,7 @@ const visibleRecords: Visibility<AlertRecords> = {
 /** Rows were written with the watch's token. Those of conditions and whole services may quote any node. */
 function visiblePart(row: Announced, viewer: Authorizer): Announced | undefined {
   if (isCondition(row)) {
+    if (isOfPeer(row)) return seesPeers(viewer) ? row : undefined
     if (!seesNodeTotals(viewer)) return undefined
     return (viewer.isTrial ?? seesAgents(viewer)) ? row : withoutDetails(row)
   }

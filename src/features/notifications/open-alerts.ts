@@ -2,7 +2,7 @@
 import type { Steps } from '../../base/steps.ts'
 import { timeOfSeconds } from '../../consul-json/kv.ts'
 import { newestOf } from './announced.ts'
-import { announcedKey, changeOf, conditionPrefix, isCondition, isOfNode, isWhole } from './records.ts'
+import { announcedKey, changeOf, conditionOf, isCondition, isOfNode, isWhole } from './records.ts'
 import { ownerKey, serviceOf, subjectKey, triggersOf } from './records.ts'
 import type { Announced, Change, Failure, Outgoing, Queued } from './records.ts'
 import { textOf, titleOf, type TextLimit } from './text.ts'
@@ -22,6 +22,7 @@ interface AlertMessage {
 export interface OpenAlert {
   readonly Kind: 'service' | 'node' | 'condition'
   readonly Name: string
+  readonly Peer?: string
   readonly Status: Failure['status']
   readonly Since: string
   readonly Messages: readonly AlertMessage[]
@@ -81,8 +82,11 @@ function* subjectsOf(announced: readonly Announced[]): Steps<Subject[]> {
   return [...subjects.values()]
 }
 
-function nameOf(row: Failure): Pick<OpenAlert, 'Kind' | 'Name'> {
-  if (isCondition(row)) return { Kind: 'condition', Name: row.checkId.slice(conditionPrefix.length) }
+function nameOf(row: Failure): Pick<OpenAlert, 'Kind' | 'Name' | 'Peer'> {
+  if (isCondition(row)) {
+    const { code, peer } = conditionOf(row)
+    return { Kind: 'condition', Name: code, ...(peer && { Peer: peer }) }
+  }
   return isOfNode(row) ? { Kind: 'node', Name: row.node } : { Kind: 'service', Name: serviceOf(row) }
 }
 

@@ -47,6 +47,18 @@ export type WholeKind = keyof typeof wholeChecks
 /** A condition's row uses this prefix plus the condition code as its check ID. It has no node and no service. */
 export const conditionPrefix = '_condition:'
 
+/**
+ * The peer is part of the check ID, and no field of its own. Receivers and users' templates tell alerts apart by
+ * that ID, so with a new field, the recovery of one peer would resolve the alert of another.
+ */
+export const peerCheckId = (code: string, peer: string): string => `${conditionPrefix}${code}:${peer}`
+
+/** Only for the row of a condition. */
+export function conditionOf({ checkId }: Failure): { code: string; peer: string | undefined } {
+  const [code = '', peer] = checkId.slice(conditionPrefix.length).split(':')
+  return { code, peer }
+}
+
 const failureFields = {
   /** Empty if the failure concerns a whole service. */
   node: field('Node', text),
@@ -141,6 +153,8 @@ export const isWhole = ({ serviceId, checkId }: Failure, kind: WholeKind): boole
 
 export const isCondition = ({ node, checkId }: Failure): boolean =>
   node === '' && checkId.startsWith(conditionPrefix)
+
+export const isOfPeer = (row: Failure): boolean => isCondition(row) && conditionOf(row).peer !== undefined
 
 type Placed = Pick<Failure, 'namespace'>
 

@@ -6,7 +6,7 @@ import type { ReportedConditions } from '../../ports/conditions.ts'
 import { statesOf, type OtherNamespaces } from '../../ports/namespaces.ts'
 import type { StateReader } from '../../state/index.ts'
 import { Capacity, limits } from './capacity.ts'
-import { conditionRows, seesConditions } from './conditions.ts'
+import { concernsPeers, conditionRows, seesConditions, seesPeers } from './conditions.ts'
 import { Coverage, isSilencedIn, refreshedIn, type Sight, type Unhealthy } from './coverage.ts'
 import { compileFilter, type WatchFilter } from './filter.ts'
 import { formats, isStateful } from './formats.ts'
@@ -32,8 +32,6 @@ export interface WatchParts extends SenderParts {
 const visibilityMs = 5_000
 /** A condition's report outlasts its cause by less than this. */
 const reportLagMs = 60_000
-/** A new leader needs up to 50 s to notice that its replication stalls, and 30 s more to report that. */
-const ownConditionsMs = 100_000
 /** A token may not be available immediately after a start or a restore. */
 const blockedMs = { first: 60_000, repeat: 3_600_000 }
 
@@ -146,6 +144,8 @@ export class RunningWatch {
       )
     if (this.watch.hasConditions && !seesConditions(viewer))
       warnings.push('it sees no conditions; give it a token with operator:read')
+    if (this.#conditions?.groups().some(concernsPeers) && !seesPeers(viewer))
+      warnings.push('a peering needs action, but it sees none; give it a token with peering:read')
     this.#visibility = { warnings, untilMs: clock.nowMs() + visibilityMs }
   }
 
@@ -177,7 +177,7 @@ export class RunningWatch {
       outages: hasOutages ? ledger.outages.where('watch', this.watch.name) : undefined,
       forMs: this.watch.forMs,
       hasFailedLately: clock.nowMs() < this.#failedAtMs + reportLagMs,
-      isNewLeader: clock.nowMs() < this.#startedMs + ownConditionsMs,
+      ranForMs: clock.nowMs() - this.#startedMs,
       conditions: this.#conditions,
     }
     const situation = yield* this.#coverage.situation(context, unhealthy)

@@ -12,7 +12,7 @@ import type { Timeline } from '../history/records.ts'
 import { isShutdownMark } from '../history/shutdown.ts'
 import { isFlapping, isGone, isHealthy, outageOf, stateSince } from '../history/states.ts'
 import { historyEntries, historyTimelines } from '../history/tables.ts'
-import { conditionRows, hasReceded, hasSpread, isPlanned } from './conditions.ts'
+import { conditionRows, hasReceded, hasSpread, isPlanned, seesPeers } from './conditions.ts'
 import {
   checkEvidence,
   departureEvidence,
@@ -27,7 +27,8 @@ import { endingOf, isFailing, isHeld, isLeftOver, type UnhealthyTimelines } from
 import type { WatchFilter } from './filter.ts'
 import { loopOf, lostAmong, suddenLosses, type Losses, type ServiceLosses } from './losses.ts'
 import type { Ending, Return, PlanInput } from './planner.ts'
-import { conditionPrefix, failureKey, isCondition, isWhole, ownerKey, wholeChecks } from './records.ts'
+import { conditionOf, conditionPrefix, failureKey, isCondition, isOfPeer, isWhole } from './records.ts'
+import { ownerKey, wholeChecks } from './records.ts'
 import type { Announced, Failure, WholeKind } from './records.ts'
 import { isUnderSilence } from './silences/covering.ts'
 import { alarmOf, isOutage, newestOf, announcedBy } from './announced.ts'
@@ -49,8 +50,8 @@ export interface SelectionContext {
   readonly forMs: number
   /** The watch's receiver would only learn of its own outage once that is over. */
   readonly hasFailedLately: boolean
-  /** A new leader may not have found its own conditions yet. */
-  readonly isNewLeader: boolean
+  /** How long the watch has run on this leader. A new leader may not have found its own conditions yet. */
+  readonly ranForMs: number
   /** Undefined unless the watch subscribes to conditions and may read them. */
   readonly conditions: ReportedConditions | undefined
 }
@@ -93,6 +94,11 @@ function isShuttingDown(state: StateReader, service: string): boolean {
     ({ checks }) => checks.some(isShutdownMark) && checks.every(({ id }) => id !== nodeMaintenanceId),
   )
 }
+
+/** A new leader needs up to 50 s to notice that its replication stalls, and 30 s more to report that. */
+const ownConditionsMs = 100_000
+/** Consul may take 64 s to dial a new leader, which needs a minute to judge a shared name, and 30 s to report it. */
+const peerConditionsMs = 180_000
 
 export class Selection {
   readonly #at: SelectionContext
@@ -137,7 +143,7 @@ export class Selection {
     const { state, viewer, conditions } = this.#at
     const excluded = { reason: 'excluded', since: 0 } as const
     if (isCondition(failure)) {
-      if (!conditions) return excluded
+      if (!conditions || (isOfPeer(failure) && !seesPeers(viewer))) return excluded
       return this.#knowsAllAbout(failure) && !this.#awaitsSuccessor(failure)
         ? { reason: 'passing', since: 0 }
         : undefined
@@ -297,9 +303,10 @@ export class Selection {
     return isVisible(this.#at.viewer, evidence) && this.#at.filter.matches(filterRow(evidence))
   }
 
-  #knowsAllAbout({ checkId }: Failure): boolean {
-    const { conditions, isNewLeader } = this.#at
-    return !isNewLeader && conditions?.isComplete(checkId.slice(conditionPrefix.length)) === true
+  #knowsAllAbout(row: Failure): boolean {
+    const { conditions, ranForMs } = this.#at
+    const isNewLeader = ranForMs < (isOfPeer(row) ? peerConditionsMs : ownConditionsMs)
+    return !isNewLeader && conditions?.isComplete(conditionOf(row).code) === true
   }
 
   /**
@@ -317,9 +324,10 @@ export class Selection {
     for (const { row, group } of conditionRows(conditions?.groups() ?? [], viewer, state.formatLevel)) {
       const known = this.#announced.get(failureKey(row))
       if (!known && hasFailedLately && row.checkId === `${conditionPrefix}notifications-failing`) continue
-      const isAudible = !isPlanned(state, group, nowMs)
+      // A silence for the server that happens to lead says nothing about a peer.
+      const isAudible = isOfPeer(row) || !isPlanned(state, group, nowMs)
       const isNews = !known || hasSpread(known, row) || (hasReceded(known, row) && this.#knowsAllAbout(row))
-      if (isAudible && !known) this.#newConditions.push(row)
+      if (isAudible && !known && !isOfPeer(row)) this.#newConditions.push(row)
       if (isAudible && isNews) this.#failing.push(row)
       else if (known) this.#failing.push(known)
     }

@@ -4,6 +4,7 @@ import { timeOfSeconds } from '../../consul-json/kv.ts'
 import {
   changeOf,
   isOfNode,
+  isOfPeer,
   isRelapse,
   isReturn,
   originOf,
@@ -148,6 +149,7 @@ const pageLink = (path: string, namespace: string | undefined, { uiUrl, datacent
   uiUrl === '' ? '' : `${uiUrl}${path}?dc=${segment(datacenter)}${namespace ? `&ns=${namespace}` : ''}`
 
 function linkOf(change: Change, isBack: boolean, delivery: Delivery): string {
+  if (isOfPeer(change)) return pageLink('peers', change.namespace, delivery)
   if (isOfNode(change) && !isBack)
     return pageLink(`nodes/${segment(change.node)}`, change.namespace, delivery)
   return pageLink(

@@ -66,12 +66,16 @@ export class ConditionReports implements ReportedConditions {
     }
   }
 
-  accept(reporter: Reporter, conditions: readonly Condition[]): void {
+  accept(reporter: Reporter, reported: readonly Condition[]): void {
     if (this.#leadsSinceMs === Infinity) throw failure('raft.not-leader')
     const key = keyOf(reporter)
-    const process = this.#pool?.member(reporter.node)?.tags[processTag]
+    const member = this.#pool?.member(reporter.node)
+    const process = member?.tags[processTag]
     if (this.#reports.get(key)?.process === process) this.#reports.delete(key)
     else this.#lose(key)
+    // Only servers know about peerings. Thousands of client agents with lists that long would fill the memory.
+    const isServer = member !== undefined && serverOf(member) !== undefined
+    const conditions = reported.filter(({ peers }) => isServer || !peers)
     if (conditions.length === 0) return
     if (this.#reports.size >= reportsMax)
       throw failure('link.busy', { reason: `${reportsMax} agents already report conditions` })

@@ -1,6 +1,6 @@
 /** The alerts of conditions and hosts say which namespaces they concern. */
 import { expect, test } from 'vitest'
-import { mergeNamespaces } from '../../../src/agent/telemetry/merge-conditions.ts'
+import { mergeConditions } from '../../../src/agent/telemetry/merge-conditions.ts'
 import type { Condition } from '../../../src/base/condition.ts'
 import { viewOf } from '../../../src/features/notifications/view.ts'
 import { decodeReport, reportRequest } from '../../../src/ports/condition-report.ts'
@@ -24,7 +24,7 @@ function fill(world: World, names: readonly string[], partsMax = Infinity): void
     message: `${name} is full`,
     ...(name !== 'default' && { namespace: name }),
   }))
-  const rows = decodeReport(reportRequest({ id: '', node: 's1' }, mergeNamespaces(raised)).body)
+  const rows = decodeReport(reportRequest({ id: '', node: 's1' }, mergeConditions(raised)).body)
   const nodes = rows.map(({ parts = [], ...row }) => ({
     ...row,
     parts: parts.slice(0, partsMax),

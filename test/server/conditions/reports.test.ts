@@ -2,6 +2,7 @@ import type { PeerCertificate } from 'node:tls'
 import { expect, onTestFinished, test } from 'vitest'
 import { reportRequest } from '../../../src/ports/condition-report.ts'
 import { ConditionReporter } from '../../../src/agent/telemetry/condition-reporter.ts'
+import { mergeConditions } from '../../../src/agent/telemetry/merge-conditions.ts'
 import type { ServerMember } from '../../../src/agent/membership/tags.ts'
 import { emptyReply } from '../../../src/api/replies.ts'
 import { conditionTable } from '../../../src/base/condition-table.ts'
@@ -157,6 +158,34 @@ test('a token sees the nodes that it may read, and the messages of the agents th
   ])
   expect(partial.headers['X-Consul-Results-Filtered-By-Acls']).toBe('true')
   expect((await seenWith('')).json).toEqual([])
+})
+
+const ofPeers = mergeConditions([
+  { code: 'peering-down', peer: 'east', message: 'east is down' },
+  { code: 'peering-down', peer: 'east', namespace: 'dev', message: 'east of dev is down' },
+])
+
+test('each peering has a row, but only for a token that may list peerings', async () => {
+  const { world } = aCluster()
+  world.registry.conditions = () => ofPeers.map((each) => ({ ...each, node: 's1' }))
+  const seenWith = async (Name: string) => {
+    await world.ask('PUT /v1/acl/policy', { Name, Rules: `operator = "read"\npeering = "${Name}"` })
+    const token = await world.ask('PUT /v1/acl/token', { Policies: [{ Name }] })
+    return world.ask(list, '', (token.json as { SecretID: string }).SecretID)
+  }
+  expect((await seenWith('read')).json).toMatchObject([
+    { Code: 'peering-down', Peer: 'east', Message: 'east is down' },
+    { Code: 'peering-down', Peer: 'east', Namespace: 'dev', Message: 'east of dev is down' },
+  ])
+  const denied = await seenWith('deny')
+  expect(denied.json).toMatchObject([{ Code: 'peering-down' }])
+  expect(denied.text).not.toContain('east')
+})
+
+test('the leader keeps no peers from a client agent', async () => {
+  const { reports, after } = aCluster()
+  reports.accept({ id: 'id-a', node: 'a' }, [...ofPeers, { code: 'files-full', message: '' }])
+  expect(await after(4)).toEqual(['files-full: a'])
 })
 
 test('a report has few and short conditions, and is refused unless an agent has made it', async () => {
