@@ -100,6 +100,9 @@ export const remedies: Readonly<Record<FailureCode, string>> = {
   'link.timeout':
     'A write [can still take effect later](failover.md#when-the-outcome-is-unknown), so use `?cas`. Check the server logs.',
   'link.busy': 'Retry later. Look for a client that opens blocking queries and never closes them.',
+  'peering.none': 'Omit `?peer`, or create the peering with `proconsul peering establish`.',
+  'peering.awaited':
+    'Retry in a moment. If it lasts, run `proconsul peering read -name=NAME`: the peering has never had a working stream.',
   'dc.unknown':
     'Check `proconsul catalog datacenters`, and [join the datacenter](datacenters.md) if it is missing.',
   'dc.unreachable':

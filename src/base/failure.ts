@@ -252,6 +252,11 @@ export const failures = {
   'link.busy': { status: 429, say: (d: { reason: string }) => `${d.reason}; try again` },
   'dc.unknown': { status: 500, say: () => 'No path to datacenter' },
   'dc.unreachable': { status: 500, say: () => 'Remote DC has no server currently reachable' },
+  'peering.none': { status: 400, say: () => '?peer cannot be answered: no clusters are peered' },
+  'peering.awaited': {
+    status: 500,
+    say: (d: { peer: string }) => `the peer ${JSON.stringify(d.peer)} has not sent its services yet`,
+  },
   'api.blocked': { status: 403, say: (d: { reason: string }) => d.reason },
   'api.disabled': { status: 401, say: (d: { reason: string }) => d.reason },
   'api.internal': {

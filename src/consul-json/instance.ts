@@ -4,19 +4,20 @@ import { maskedOutput } from '../base/rules/protected-status.ts'
 import type { CheckRecord, CheckStatus, ServiceInstance } from '../state/records.ts'
 import { checkJson } from './check.ts'
 import { nodeJson, outerNodeJson } from './node.ts'
+import { withPeer } from './peer.ts'
 import { noConnect, noProxy, nodeServiceJson, serviceJson } from './service.ts'
 
 /** A row of `/v1/health/service/:name`. `status` replaces the `protectedAs` of a protected instance. */
 export function instanceJson(
-  { node, service, checks, protectedAs }: ServiceInstance,
+  { node, service, checks, protectedAs, peer }: ServiceInstance,
   datacenter: string,
   status?: CheckStatus,
   namespace?: string,
 ): object {
   const json = {
-    Node: nodeJson(node, datacenter),
-    Service: withNamespace(nodeServiceJson(service), namespace),
-    Checks: checks.map((check) => withNamespace(checkJson(check), namespace)),
+    Node: withPeer(nodeJson(node, datacenter), peer),
+    Service: withPeer(withNamespace(nodeServiceJson(service), namespace), peer),
+    Checks: checks.map((check) => withPeer(withNamespace(checkJson(check), namespace), peer)),
   }
   if (protectedAs === undefined) return json
   const shown = checks.map((check) =>
@@ -33,12 +34,12 @@ function atWorst(status: CheckStatus, check: CheckRecord): CheckRecord {
 
 /** A row of `/v1/catalog/service/:name`. */
 export function serviceNodeJson(
-  { node, service }: Pick<ServiceInstance, 'node' | 'service'>,
+  { node, service, peer }: Pick<ServiceInstance, 'node' | 'service' | 'peer'>,
   datacenter: string,
 ): object {
   const json = serviceJson(service)
   return {
-    ...outerNodeJson(node, datacenter),
+    ...withPeer(outerNodeJson(node, datacenter), peer),
     ServiceKind: service.kind,
     ServiceID: json.ID,
     ServiceName: json.Service,

@@ -7,6 +7,7 @@ import type {
   NodeRecord,
   LockDelay,
   NodeCoordinate,
+  PeerOrigin,
   ServiceInstance,
   ServiceRecord,
   SessionRecord,
@@ -36,6 +37,8 @@ export interface NodeWithServices {
   readonly node: NodeRecord
   /** Sorted by ID. */
   readonly services: readonly ServiceRecord[]
+  /** Set if the node is imported. */
+  readonly peer?: PeerOrigin
 }
 
 export interface NodeWithChecks extends NodeWithServices {
@@ -66,6 +69,16 @@ export interface Query<T> {
    * `run` is fast. Undefined if it already is, so always after all steps were taken.
    */
   prepare?(): Iterable<unknown> | undefined
+  /** The peering that the answer comes from now, if any. A change of it raises the index. */
+  peering?(): PeeringStatus | undefined
+}
+
+export interface PeeringStatus {
+  readonly name: string
+  /** Such as `ACTIVE`. */
+  readonly state: string
+  /** The peer has yet to send the answer. Readers must fail, because the empty value would be a guess. */
+  readonly isAwaited: boolean
 }
 
 export interface ListQuery<Row> extends Query<readonly Row[]> {

@@ -22,6 +22,16 @@ export interface ServiceInstance {
   readonly checks: readonly CheckRecord[]
   /** Set while the instance stays in use although it is failing: the worst status that its checks show, unless the reader overrides it. */
   readonly protectedAs?: CheckStatus
+  /** Set if the instance is imported. The catalog never has such instances. */
+  readonly peer?: PeerOrigin
+}
+
+/** Where an imported record comes from. */
+export interface PeerOrigin {
+  /** Our name for the peer. */
+  readonly name: string
+  /** The exporter's. */
+  readonly datacenter: string
 }
 
 /** Network coordinate of a node. */

@@ -31,6 +31,7 @@ import { meshGatewayHandlers } from '../../src/features/mesh/mesh-gateways/serve
 import { notificationHandlers } from '../../src/features/notifications/server.ts'
 import { webUiHandlers } from '../../src/features/web-ui/server.ts'
 import { overrideHandlers } from '../../src/features/overrides/server.ts'
+import { peerReadHandlers } from '../../src/features/peering/reads/handlers.ts'
 import { queryHandlers } from '../../src/features/queries/api.ts'
 import { seededRandom } from '../../src/base/random.ts'
 import { LocalRegistry } from './local-registry.ts'
@@ -126,6 +127,7 @@ export function registryWorld(
           members: () => [],
         }),
       overrideHandlers,
+      peerReadHandlers(registry.namespaces),
       historyHandlers,
       notificationHandlers(() => undefined),
       webUiHandlers,

@@ -5,6 +5,7 @@ import { parseDurationMs } from '../../base/duration.ts'
 import { badRequest, failure } from '../../base/failure.ts'
 import type { ApiConfig } from '../../config/config.ts'
 import { allowsAge, cachedRead } from './cached-read.ts'
+import { peerRefusal } from './peers.ts'
 import type { Call } from '../call.ts'
 import type { QueryString } from '../query-string.ts'
 
@@ -77,11 +78,10 @@ export function dependsOnTime(scope: RequestScope, { mode, index }: ReadOptions)
   return (mode === 'stale') !== (scope.consistency === 'stale')
 }
 
-/** Rejects requests for another datacenter or a peer, whose data we do not have. */
+/** Rejects requests for another datacenter or a peer, whose data the handler does not read. */
 export function refuseForeign({ scope }: ClassifiedRequest, datacenter: string): void {
   if ((scope.datacenter ?? datacenter) !== datacenter) throw failure('dc.unknown')
-  if (scope.peer !== undefined)
-    throw badRequest('?peer is not supported by this version: no clusters are peered')
+  if (scope.peer !== undefined) throw peerRefusal()
 }
 
 export function indexOf(query: QueryString): number {

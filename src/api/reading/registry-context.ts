@@ -14,6 +14,7 @@ import { aheadMsMax, hasCaughtUp, type BlockingQueries } from './blocking-querie
 import type { Call } from '../call.ts'
 import type { CopiedReads } from './copied-reads.ts'
 import { answerNear, nearOf } from './near.ts'
+import { peerStateHeader, requireArrival } from './peers.ts'
 import { consistencyOf, dependsOnTime, readOptions, refuseForeign, type ReadOptions } from './read-options.ts'
 import type { Rights } from '../rights.ts'
 import { runSteps } from '../../base/steps.ts'
@@ -67,6 +68,7 @@ export async function read<T>(context: ReadContext, call: Call, question: Questi
   const steps = question.query.prepare?.()
   if (steps) await runSteps(steps)
   requirePermission(question, rights)
+  let peerState = requireArrival(question.query)
   let modeHeaders = options.headers
   const present = options.index > 0 ? question.query.run().index : Infinity
   if (present <= options.index) {
@@ -74,6 +76,7 @@ export async function read<T>(context: ReadContext, call: Call, question: Questi
     modeHeaders = await waitForChange(context, call, query, { ...options, present, cacheable })
     await rights.renew()
     requirePermission(question, rights)
+    peerState = requireArrival(question.query)
   }
   call.onQuery?.(question.query)
   const viewer = rights.authorizer
@@ -90,6 +93,7 @@ export async function read<T>(context: ReadContext, call: Call, question: Questi
   const headers = freshness(registry, index)
   for (const name in modeHeaders) headers[name] = modeHeaders[name] as string
   headers['X-Consul-Query-Backend'] = 'blocking-query'
+  if (peerState) headers[peerStateHeader] = peerState
   if (own) Object.assign(headers, own)
   if (isPartial) Object.assign(headers, rights.omissionHeader)
   if (!body) return { status: 404, headers, body: nothing }

@@ -98,6 +98,8 @@ export type BoundRoute = readonly [
   route: RouteFacts,
   answer: (call: Call) => ApiReply | Promise<ApiReply>,
   replay?: BoundReplay | undefined,
+  /** The handler gets the route's requests with `?peer`, and no others. */
+  only?: 'with-peer',
 ]
 
 export type BoundReplay = (call: Call, receipt: Receipt) => ApiReply | Promise<ApiReply>

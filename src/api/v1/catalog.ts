@@ -14,9 +14,11 @@ import { nodeFields, serviceFields, serviceNodeFields } from '../filter/fields.t
 import { filterOf, type Filter } from '../filter/filter.ts'
 import { encodeJson, encodeCached } from '../../consul-json/encode.ts'
 import { serviceNodeJson } from '../../consul-json/instance.ts'
+import { withPeer } from '../../consul-json/peer.ts'
 import { nodeJson } from '../../consul-json/node.ts'
 import { nodeServiceJson } from '../../consul-json/service.ts'
 import { instancesWanted, nodesWanted, taggedNodes } from '../reading/narrowing.ts'
+import { localNodeOf } from '../reading/peers.ts'
 import { recordJson, type RecordJson } from '../reading/exact-records.ts'
 import { read, type ReadContext, type RegistryContext } from '../reading/registry-context.ts'
 import {
@@ -100,7 +102,7 @@ export function answerTags(
   return read(context, call, { query, form: '', visible, cacheable: true, encode: encodeTags })
 }
 
-function encodeTags(tags: Tags): Buffer {
+export function encodeTags(tags: Tags): Buffer {
   return encodeJson(Object.fromEntries(tags))
 }
 
@@ -124,7 +126,7 @@ export function readInstances(
     query,
     form: `catalog ${form}${filter.form} `,
     visible,
-    nodeOf: ({ node }) => node.name,
+    nodeOf: localNodeOf,
     encode: (instances) =>
       encodeCached(
         instances,
@@ -156,9 +158,12 @@ export function answerNode(
       encodeJson(
         found
           ? {
-              Node: json.node(found.node, datacenter),
+              Node: withPeer(json.node(found.node, datacenter), found.peer),
               Services: Object.fromEntries(
-                (await servicesKept(found, filter)).map((service) => [service.id, json.service(service)]),
+                (await servicesKept(found, filter)).map((service) => [
+                  service.id,
+                  withPeer(json.service(service), found.peer),
+                ]),
               ),
             }
           : null,
@@ -231,10 +236,12 @@ async function servicesListed(
 }
 
 function servicesKept(
-  { services }: NodeWithServices,
+  { services, peer }: NodeWithServices,
   { form, keep }: Filter,
 ): readonly ServiceRecord[] | Promise<readonly ServiceRecord[]> {
-  return form === '' ? services : filterInSteps(services, (service) => keep(nodeServiceJson(service)))
+  return form === ''
+    ? services
+    : filterInSteps(services, (service) => keep(withPeer(nodeServiceJson(service), peer)))
 }
 
 export function nameOf({ rest }: Call, what: string): string {

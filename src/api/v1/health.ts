@@ -10,6 +10,7 @@ import { encodeCached } from '../../consul-json/encode.ts'
 import { instanceJson } from '../../consul-json/instance.ts'
 import { checksWanted, healthyInstancesWanted, type NarrowedChecks } from '../reading/narrowing.ts'
 import { recordJson } from '../reading/exact-records.ts'
+import { localNodeOf } from '../reading/peers.ts'
 import { protectionHeaders } from '../reading/protected-instances.ts'
 import { read, type ReadContext, type RegistryContext } from '../reading/registry-context.ts'
 import { visibleChecks, visibleInstances, type Visibility } from '../reading/visibility.ts'
@@ -37,7 +38,7 @@ export function readInstances(
     form: form + filter.form,
     visible,
     headers: protectionHeaders,
-    nodeOf: ({ node }) => node.name,
+    nodeOf: localNodeOf,
     encode: (instances) =>
       encodeCached(
         instances,

@@ -18,7 +18,7 @@ export function parseRead(request: ClassifiedRequest, datacenter: string): Read 
   if (!consumes || request.headers[observerHeader] !== undefined) return undefined
   let kind: Kind = consumes.kind
   if (query !== '') {
-    if (elsewhere(request, datacenter) !== undefined) return undefined
+    if (elsewhere(request, datacenter) !== undefined || request.scope.peer !== undefined) return undefined
     if (kind === 'key' && withoutValues.test(query)) return undefined
     if (kind === 'key' && recursive.test(query)) kind = 'prefix'
   }

@@ -1,6 +1,7 @@
 /** The server part of peering, once for each namespace. See `ServerFeature`. */
-import type { FeatureOnServer } from '../feature.ts'
+import type { FeatureOnServer, ServerPorts } from '../feature.ts'
+import { peerReadHandlers } from './reads/handlers.ts'
 
-export async function open(): Promise<FeatureOnServer> {
-  return {}
+export async function open({ namespaces }: ServerPorts): Promise<FeatureOnServer> {
+  return { handlers: peerReadHandlers(namespaces) }
 }
