@@ -41,13 +41,13 @@ type Check = BodyOf<typeof check.fields>
 type Session = BodyOf<typeof session.fields>
 
 test('the SDK has the fields of the records, except for those named here', () => {
-  expectTypeOf<Differing<Sdk.Node, Node>>().toEqualTypeOf<'Datacenter'>()
-  expectTypeOf<Differing<Sdk.Service, Service>>().toEqualTypeOf<'Namespace'>()
+  expectTypeOf<Differing<Sdk.Node, Node>>().toEqualTypeOf<'Datacenter' | 'PeerName'>()
+  expectTypeOf<Differing<Sdk.Service, Service>>().toEqualTypeOf<'Namespace' | 'PeerName'>()
   expectTypeOf<Differing<Sdk.Weights, BodyOf<typeof weights.fields>>>().toBeNever()
   expectTypeOf<Differing<Sdk.Locality, BodyOf<typeof locality.fields>>>().toBeNever()
   expectTypeOf<Differing<Sdk.TaggedAddress, BodyOf<typeof serviceAddress.fields>>>().toBeNever()
   expectTypeOf<Differing<Sdk.Check, Check>>().toEqualTypeOf<
-    'Namespace' | 'Definition' | 'CreateIndex' | 'ModifyIndex'
+    'Namespace' | 'PeerName' | 'Definition' | 'CreateIndex' | 'ModifyIndex'
   >()
   expectTypeOf<Differing<SdkSession, Session>>().toEqualTypeOf<'Namespace' | 'Checks'>()
   expectTypeOf<Differing<Sdk.Coordinate, BodyOf<typeof coordinateFields>>>().toBeNever()

@@ -24,6 +24,11 @@ export interface ReadOptions extends RequestOptions {
    * response, which is Proconsul's default.
    */
   readonly consistency?: 'stale' | 'consistent' | undefined
+  /**
+   * Reads the services that this peer exports, instead of the local ones. Only `health.service`, the lookups built on it, and
+   * `catalog.service`, `services` and `node` take it. Proconsul rejects it elsewhere, but Consul may return local data.
+   */
+  readonly peer?: string | undefined
   /** Selects rows, such as `Service.Meta.version == "2"`. */
   readonly filter?: string | undefined
   /** Wait until the data has changed since this index, which `reply()` returns. */
@@ -34,11 +39,12 @@ export interface ReadOptions extends RequestOptions {
 
 /** Converts `options` to query parameters. */
 export function parametersOf(options: ReadOptions): QueryParameters {
-  const { datacenter, namespace, consistency, filter, index, waitMs } = options
+  const { datacenter, namespace, consistency, peer, filter, index, waitMs } = options
   return {
     ...(datacenter !== undefined && { dc: datacenter }),
     ...(namespace && { ns: namespace }),
     ...(consistency && { [consistency]: true }),
+    peer,
     filter,
     index,
     ...(waitMs !== undefined && { wait: `${Math.ceil(waitMs)}ms` }),

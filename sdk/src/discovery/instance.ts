@@ -6,6 +6,8 @@ export interface Instance {
   readonly service: string
   readonly node: string
   readonly datacenter: string
+  /** The peer that it is imported from, if any. */
+  readonly peer?: string
   /** An IP address or a host name. */
   readonly address: string
   readonly port: number
@@ -37,6 +39,7 @@ export function instanceOf({ Node, Service, Checks, Protected }: HealthEntry): I
     service: Service.Service,
     node: Node.Node,
     datacenter: Node.Datacenter,
+    ...(Service.PeerName && { peer: Service.PeerName }),
     address,
     port: Service.Port,
     ...(Service.Ports && { ports: Object.fromEntries(Service.Ports.map(({ Name, Port }) => [Name, Port])) }),

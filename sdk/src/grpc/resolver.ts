@@ -59,13 +59,16 @@ interface Target extends FindOptions {
 function targetOf(path: string): Target {
   const [name = '', query = ''] = path.split('?')
   const parameters = new URLSearchParams(query)
-  const unknown = [...parameters.keys()].find((key) => !['tag', 'dc', 'ns', 'near', 'filter'].includes(key))
+  const unknown = [...parameters.keys()].find(
+    (key) => !['tag', 'dc', 'peer', 'ns', 'near', 'filter'].includes(key),
+  )
   if (name === '') throw new TypeError('consul: the target has no service name')
   if (unknown !== undefined) throw new TypeError(`consul:///${path}: unknown parameter ${unknown}`)
   return {
     name: decodeURIComponent(name),
     tags: parameters.getAll('tag'),
     datacenter: parameters.get('dc') ?? undefined,
+    peer: parameters.get('peer') ?? undefined,
     namespace: parameters.get('ns') ?? undefined,
     near: parameters.get('near') ?? undefined,
     filter: parameters.get('filter') ?? undefined,

@@ -28,6 +28,7 @@ interface Origin {
   readonly client: Client
   readonly namespace: string | undefined
   readonly datacenter: string | undefined
+  readonly peer: string | undefined
   readonly onChange: () => void
 }
 
@@ -75,11 +76,11 @@ export class NamedService {
   }
 
   #follow({ service, tag }: Reading): ServicePool {
-    const { client, namespace, datacenter, onChange } = this.#origin
+    const { client, namespace, datacenter, peer, onChange } = this.#origin
     const wanted = tag.toLowerCase()
     const select = (instance: Instance): boolean =>
       isUsable(instance) && (wanted === '' || instance.tags.some((each) => each.toLowerCase() === wanted))
-    const pool = new ServicePool(client, service, { namespace, datacenter, critical: true, select })
+    const pool = new ServicePool(client, service, { namespace, datacenter, peer, critical: true, select })
     pool.onChange(onChange)
     if (this.#isClosed) pool.close()
     return pool

@@ -2,8 +2,9 @@
 import type { Client } from '../client.ts'
 import { NamedService } from './named-service.ts'
 
-/** `[TAG.]NAME.service[.NAMESPACE.ns][.DATACENTER[.dc]].consul` */
-const serviceName = /^((?:[^.]+\.)*[^.]+)\.service(?:\.([^.]+)\.ns)?(?:\.([^.]+)(?:\.dc)?)?\.consul\.?$/i
+/** `[TAG.]NAME.service[.NAMESPACE.ns][.DATACENTER[.dc] or .PEER.peer].consul` */
+const serviceName =
+  /^((?:[^.]+\.)*[^.]+)\.service(?:\.([^.]+)\.ns)?(?:\.([^.]+)(?:\.(dc|peer))?)?\.consul\.?$/i
 
 export class ServicePools {
   readonly #client: Client
@@ -19,12 +20,14 @@ export class ServicePools {
   find(host: string): NamedService | undefined {
     const known = this.#pools.get(host)
     if (known) return known
-    const [, name, namespace, datacenter] = serviceName.exec(host) ?? []
+    const [, name, namespace, place, kind] = serviceName.exec(host) ?? []
     if (name === undefined) return undefined
+    const isPeer = kind?.toLowerCase() === 'peer'
     const pool = new NamedService(name, {
       client: this.#client,
       namespace: namespace?.toLowerCase(),
-      datacenter,
+      datacenter: isPeer ? undefined : place,
+      peer: isPeer ? place : undefined,
       onChange: this.#onChange,
     })
     this.#pools.set(host, pool)

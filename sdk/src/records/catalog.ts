@@ -34,6 +34,8 @@ export interface Node {
   readonly Meta: Metadata | null
   readonly CreateIndex: number
   readonly ModifyIndex: number
+  /** The peer that it is imported from. Empty or absent if it is local. */
+  readonly PeerName?: string
 }
 
 export interface Service {
@@ -60,6 +62,8 @@ export interface Service {
   readonly ModifyIndex: number
   /** Absent in `default`. */
   readonly Namespace?: string
+  /** The peer that it is imported from. Empty or absent if it is local. */
+  readonly PeerName?: string
 }
 
 export interface ServiceProxy {
@@ -116,6 +120,8 @@ export interface Check {
   readonly Timeout?: string
   /** Absent in `default`. */
   readonly Namespace?: string
+  /** The peer that it is imported from. Empty or absent if it is local. */
+  readonly PeerName?: string
 }
 
 /** A check after an on-demand run. */
@@ -152,6 +158,8 @@ export interface CatalogService extends Omit<Node, 'CreateIndex' | 'ModifyIndex'
   readonly ModifyIndex: number
   /** Absent in `default`. */
   readonly Namespace?: string
+  /** The peer that it is imported from. Empty or absent if it is local. */
+  readonly PeerName?: string
 }
 
 export interface AgentServiceHealth {
@@ -286,7 +294,7 @@ export interface NodeCoordinate {
   readonly Coord: Coordinate
 }
 
-/** A stored search for services, which can fail over to other datacenters. */
+/** A stored search for services, which can fail over to other datacenters and to peers. */
 export interface PreparedQuery {
   readonly Name?: string
   readonly Session?: string
@@ -302,7 +310,14 @@ export interface PreparedQuery {
     readonly NodeMeta?: Metadata | null
     readonly ServiceMeta?: Metadata | null
     readonly IgnoreCheckIDs?: readonly string[] | null
-    readonly Failover?: { readonly NearestN?: number; readonly Datacenters?: readonly string[] | null }
+    /** Searches the imports from this peer instead of the local instances. */
+    readonly Peer?: string
+    readonly Failover?: {
+      readonly NearestN?: number
+      readonly Datacenters?: readonly string[] | null
+      /** Instead of the other two. Each has one of its fields. */
+      readonly Targets?: readonly { readonly Datacenter?: string; readonly Peer?: string }[] | null
+    }
   }
   readonly DNS?: { readonly TTL?: string }
 }
@@ -321,6 +336,8 @@ export interface QueryResult {
   readonly Failovers: number
   /** Absent in `default`. */
   readonly Namespace?: string
+  /** The peer in which the instances were found. `Datacenter` is empty then. */
+  readonly PeerName?: string
 }
 
 export type OverridePart = 'maintenance' | 'weights' | 'tags' | 'meta'
