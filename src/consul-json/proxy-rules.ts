@@ -145,7 +145,10 @@ export function unsupportedSetting(proxy: ServiceProxy): string | undefined {
 function unsupportedInUpstream(at: string, upstream: Upstream): string | undefined {
   const { destinationPeer: peer, destinationNamespace, destinationPartition } = upstream
   if (peer !== '')
-    return refused(`${at}.DestinationPeer ${quoted(peer)}`, 'there is no peering; name a Datacenter')
+    return refused(
+      `${at}.DestinationPeer ${quoted(peer)}`,
+      'the mesh reaches no peers; call the service directly, as NAME.service.PEER.peer.consul, or name a Datacenter',
+    )
   if (upstream.centrallyConfigured)
     return refused(`${at}.CentrallyConfigured`, 'there are no transparent proxies; leave it out')
   const scopes = { DestinationNamespace: destinationNamespace, DestinationPartition: destinationPartition }

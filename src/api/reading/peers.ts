@@ -9,7 +9,7 @@ export const peerStateHeader = 'X-Proconsul-Peer-State'
 /** A route that ignored `?peer` would give the caller a local namesake, or write to one. */
 export const peerRefusal = (): RegistryError =>
   badRequest(
-    '?peer is not supported here: only /v1/health/service, /v1/catalog/service, /v1/catalog/services and /v1/catalog/node read from a peer, and the mesh reaches none',
+    '?peer is not supported here: only /v1/health/service, /v1/catalog/service, /v1/catalog/services and /v1/catalog/node read from a peer; the mesh reaches no peers, so find their instances there and call them directly',
   )
 
 /**

@@ -5,7 +5,13 @@ import type { RequestFilters } from './kinds/api-routes.ts'
 import type { UpstreamConfig } from './kinds/service-defaults.ts'
 
 const noPeering =
-  'peering is not supported; connect datacenters with retry_join_wan, and name them with Datacenter'
+  'the mesh reaches no peers; call the service directly, as NAME.service.PEER.peer.consul, or connect datacenters with retry_join_wan and name them with Datacenter'
+const noGatewayPeering =
+  'peering does not pass mesh gateways; let the dialer reach ports.peering directly, or through a TCP proxy that the token names in ServerExternalAddresses'
+const noSamenessGroups =
+  'sameness groups are a Consul Enterprise feature; name each peer in exported-services, and fail over with a prepared query'
+const noPartitions =
+  'partitions are a Consul Enterprise feature; remove it, and separate environments with namespaces'
 const noTransparency = 'transparent proxies are not supported; list the upstreams of each sidecar'
 const noRawJson = 'raw JSON for Envoy listeners and clusters is not applied; remove it'
 const noJwt = 'proxies do not verify JWTs; verify them in the application, and remove the field'
@@ -15,7 +21,7 @@ const enterprise = 'it is a Consul Enterprise feature; remove it'
 const kindReasons: ReadonlyMap<string, string> = new Map([
   ['bound-api-gateway', 'servers bind routes automatically; read the Status of the gateway and its routes'],
   ['jwt-provider', 'proxies do not verify JWTs; verify them in the application'],
-  ['sameness-group', enterprise],
+  ['sameness-group', noSamenessGroups],
   ['control-plane-request-limit', enterprise],
   ['rate-limit', 'limit requests with limits.request_limits in the server configuration'],
 ])
@@ -64,7 +70,11 @@ function* candidatesIn(entry: ConfigEntry): Candidates {
     case 'proxy-defaults':
       return yield* inProxyDefaults(entry)
     case 'mesh':
-      return yield ['Peering.PeerThroughMeshGateways', entry.peering?.peerThroughMeshGateways, noPeering]
+      return yield [
+        'Peering.PeerThroughMeshGateways',
+        entry.peering?.peerThroughMeshGateways,
+        noGatewayPeering,
+      ]
     case 'service-resolver':
       return yield* inResolver(entry)
     case 'service-splitter':
@@ -133,9 +143,9 @@ interface Reference {
 
 function* inReference(at: string, reference: Reference | undefined): Candidates {
   yield [`${at}.Namespace`, unless(reference?.namespace, 'default'), enterprise]
-  yield [`${at}.Partition`, unless(reference?.partition, 'default'), enterprise]
+  yield [`${at}.Partition`, unless(reference?.partition, 'default'), noPartitions]
   yield [`${at}.Peer`, reference?.peer, noPeering]
-  yield [`${at}.SamenessGroup`, reference?.samenessGroup, enterprise]
+  yield [`${at}.SamenessGroup`, reference?.samenessGroup, noSamenessGroups]
 }
 
 function* inDefaults(entry: EntryOf<'service-defaults' | 'proxy-defaults'>): Candidates {

@@ -47,7 +47,7 @@ function readIntention(body: Buffer): Intention {
   }
   if (given.sourcePeer === '') return given
   throw refusal(
-    `SourcePeer ${JSON.stringify(given.sourcePeer)} is not supported: peering is not available; omit it`,
+    `SourcePeer ${JSON.stringify(given.sourcePeer)} is not supported: no peer can call into the mesh; omit it, and limit what the peer finds with exported-services`,
   )
 }
 

@@ -58,7 +58,9 @@ function readDestination(reading: Reading, upstream: Upstream, origin: Origin): 
   const datacenter = upstream.datacenter || own.datacenter
   if (upstream.destinationPeer) {
     // A local service with that name would be a different service.
-    reading.problems.add(`the upstream ${JSON.stringify(name)} is left out: peering is not supported`)
+    reading.problems.add(
+      `the upstream ${JSON.stringify(name)} is left out: the mesh reaches no peers; call it directly, as NAME.service.PEER.peer.consul`,
+    )
     return undefined
   }
   if (upstream.destinationType === 'prepared_query') {

@@ -127,7 +127,7 @@ test.each<[body: object, reason: string]>([
     'Upstreams[0].Config.envoy_cluster_json is not supported',
   ],
   [upstream({ MeshGateway: { Mode: 'far' } }), 'use none or local or remote'],
-  [upstream({ DestinationPeer: 'p' }), 'there is no peering'],
+  [upstream({ DestinationPeer: 'p' }), 'the mesh reaches no peers'],
   [upstream({ DestinationNamespace: 'n' }), 'there is only "default"'],
 ])('registration %# is refused and leaves nothing behind', async (body, reason) => {
   const { status, text } = await register(body)

@@ -1,4 +1,4 @@
-/** Which services peers may use. It is informational only, because peering is not supported. The only valid name is `default`. */
+/** Which services peers may use. The only valid name is `default`. */
 import { field } from '../../../../records/record.ts'
 import { list, text, type TypeOf } from '../../../../records/types.ts'
 import { entryRecord, kindAndName, metaAndIndexes, omitEmpty, scope, unsupported } from './fields.ts'
