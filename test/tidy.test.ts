@@ -100,7 +100,7 @@ const featureMap: Readonly<Record<string, readonly string[]>> = {
   'catalog-metrics': ['history'],
   notifications: ['history'],
   'web-ui': ['history', 'notifications'],
-  queries: ['mesh'],
+  queries: ['mesh', 'peering'],
   kubernetes: ['mesh'],
   consumers: ['history', 'mesh', 'queries'],
 }

@@ -222,6 +222,8 @@ export interface Endpoints {
       filter?: string
       /** Shows proxies with the defaults of config entries filled in. */
       'merge-central-config'?: true
+      /** Reads the imports from this peer instead of the catalog. An unknown peer has none. Status 400 while the datacenter has no peering, and 500 until a new peer has sent them. Endpoints without this parameter refuse it with 400. */
+      peer?: string
       dc?: string
       index?: number
       wait?: string
@@ -423,6 +425,8 @@ export interface Endpoints {
       'node-meta'?: string[]
       /** Returns only the items that match this expression. */
       filter?: string
+      /** Reads the imports from this peer instead of the catalog. An unknown peer has none. Status 400 while the datacenter has no peering, and 500 until a new peer has sent them. Endpoints without this parameter refuse it with 400. */
+      peer?: string
       dc?: string
       index?: number
       wait?: string
@@ -454,6 +458,8 @@ export interface Endpoints {
       filter?: string
       /** Shows proxies with the defaults of config entries filled in. */
       'merge-central-config'?: true
+      /** Reads the imports from this peer instead of the catalog. An unknown peer has none. Status 400 while the datacenter has no peering, and 500 until a new peer has sent them. Endpoints without this parameter refuse it with 400. */
+      peer?: string
       dc?: string
       index?: number
       wait?: string
@@ -509,6 +515,8 @@ export interface Endpoints {
       registered?: true
       /** Returns only the items that match this expression. */
       filter?: string
+      /** Reads the imports from this peer instead of the catalog. An unknown peer has none. Status 400 while the datacenter has no peering, and 500 until a new peer has sent them. Endpoints without this parameter refuse it with 400. */
+      peer?: string
       dc?: string
       index?: number
       wait?: string
@@ -3929,8 +3937,10 @@ export interface Node {
   CreateIndex: number
   /** The index of its last change. */
   ModifyIndex: number
-  /** The node's datacenter. */
+  /** The node's datacenter. For an import, that of the exporter. */
   Datacenter: string
+  /** The peer that it is imported from. Empty or absent if it is local. */
+  PeerName?: string
 }
 
 /** An instance's share of the traffic, relative to the others. */
@@ -4000,7 +4010,7 @@ export interface Service {
   CreateIndex: number
   /** The index of its last change. */
   ModifyIndex: number
-  /** Always empty. */
+  /** The peer that it is imported from. Empty or absent if it is local. */
   PeerName?: string
   /** Its namespace, which responses omit in `default`. In a request, it chooses one as `ns` does. */
   Namespace?: string
@@ -4086,6 +4096,8 @@ export interface Check {
   ModifyIndex: number
   /** The port on which a proxy exposes the check, or 0. */
   ExposedPort: number
+  /** The peer that it is imported from. Empty or absent if it is local. */
+  PeerName?: string
   /** Its namespace, which responses omit in `default`. In a request, it chooses one as `ns` does. */
   Namespace?: string
 }
@@ -4191,8 +4203,10 @@ export interface CatalogService {
   CreateIndex: number
   /** The index of its last change. */
   ModifyIndex: number
-  /** The node's datacenter. */
+  /** The node's datacenter. For an import, that of the exporter. */
   Datacenter: string
+  /** The peer that it is imported from. Empty or absent if it is local. */
+  PeerName?: string
   /** The node's metadata. */
   NodeMeta: Record<string, string> | null
   /** The service's name. */
@@ -4296,7 +4310,7 @@ export interface CatalogRegistration {
   Address?: string
   /** Further addresses, by names such as `lan` and `wan`. */
   TaggedAddresses?: Record<string, string> | null
-  /** The node's datacenter. */
+  /** The node's datacenter. For an import, that of the exporter. */
   Datacenter?: string
   /** The node's metadata. */
   NodeMeta?: Record<string, string>
@@ -4684,6 +4698,8 @@ export interface CheckRun {
   ModifyIndex: number
   /** The port on which a proxy exposes the check, or 0. */
   ExposedPort: number
+  /** The peer that it is imported from. Empty or absent if it is local. */
+  PeerName?: string
   /** Its namespace, which responses omit in `default`. In a request, it chooses one as `ns` does. */
   Namespace?: string
   /** This run. It differs from the check's status while that needs more consecutive results. */
@@ -6876,12 +6892,12 @@ export interface PreparedQuery {
       NearestN?: number
       /** Then tries these, in order. */
       Datacenters?: string[] | null
-      /** Datacenters to try in order, instead of `NearestN` and `Datacenters`. */
+      /** Datacenters and peers to try in order, instead of `NearestN` and `Datacenters`. */
       Targets?: Array<{
-        /** Its name. */
+        /** The name of a peer, instead of `Datacenter`. Peers that are `FAILING` are tried last. */
+        Peer: string
+        /** The name of a datacenter. */
         Datacenter?: string
-        /** Not supported; leave it empty. */
-        Peer?: string
       }> | null
     }
     /** Also excludes instances with a warning. Critical ones are excluded anyway. */
@@ -6898,8 +6914,8 @@ export interface PreparedQuery {
     ServiceMeta?: Record<string, string> | null
     /** Finds the service's proxies and native instances. */
     Connect?: boolean
-    /** Not supported; leave it empty. */
-    Peer?: string
+    /** Searches the imports from this peer instead of the local instances. Not with `Connect`. */
+    Peer: string
     /** Not supported; leave it empty. */
     SamenessGroup?: string
   }
@@ -6925,11 +6941,11 @@ export interface QueryResult {
     /** As in the query. */
     TTL: string
   }
-  /** Where they were found. */
+  /** Where they were found. Empty if that is a peer. */
   Datacenter: string
-  /** How many other datacenters were tried. */
+  /** How many other datacenters and peers were tried. */
   Failovers: number
-  /** Always empty. */
+  /** The peer in which they were found, or empty. */
   PeerName: string
   /** The index of the result, or 0. */
   Index?: number
@@ -7017,6 +7033,8 @@ export interface TransactionOperation {
       TaggedAddresses?: Record<string, string> | null
       /** Your own keys and values. */
       Meta?: Record<string, string> | null
+      /** The peer that it is imported from. Empty or absent if it is local. */
+      PeerName?: string
       /** For `cas` and `delete-cas`. */
       ModifyIndex?: number
     }
@@ -7146,6 +7164,8 @@ export interface NodeDetails {
   TaggedAddresses: Record<string, string> | null
   /** Your own keys and values. */
   Meta: Record<string, string> | null
+  /** The peer that it is imported from. Empty or absent if it is local. */
+  PeerName?: string
   /** Its instances. */
   Services: Service[]
   /** Its checks and theirs. */

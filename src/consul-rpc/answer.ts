@@ -8,7 +8,7 @@ import { textOf, type Scope } from '../base/msgpack/value.ts'
 import type { ApiHandler, ApiReply } from '../ports/request.ts'
 import { foreignScopeIn, reportingUnread, scopeRefusal } from './arguments.ts'
 import type { Answer, Call, Outcome } from './calls.ts'
-import { jsonOf, Unsupported, type Method, type Methods } from './methods/method.ts'
+import { jsonOf, queryOf, Unsupported, type Method, type Methods } from './methods/method.ts'
 
 const nothing = Buffer.alloc(0)
 
@@ -21,9 +21,11 @@ export function answerWith(methods: Methods, handler: ApiHandler, log: Logger): 
     if (scope && !readsFromPeer(call, scope)) return { error: scopeRefusal(scope) }
     reportUnread(call)
     try {
-      const reply = await request(method, call, { handler, cancellation })
+      // This method gets the name of a datacenter as a peer name, and handles that itself.
+      const peerName = call.method === 'Catalog.VirtualIPForService' ? undefined : scope?.name
+      const reply = await request(method, call, { handler, cancellation, peerName })
       return isResult(method, reply)
-        ? { result: method.result(scope ? null : jsonOf(reply), reply, call.args) }
+        ? { result: method.result(jsonOf(reply), reply, call.args) }
         : errorOf(reply)
     } catch (error) {
       if (error instanceof InvariantViolation) throw error
@@ -38,9 +40,15 @@ export function answerWith(methods: Methods, handler: ApiHandler, log: Logger): 
 
 const catalogReads = /^(Health\.|Catalog\.(?!Register|Deregister)|Internal\.(NodeInfo|NodeDump|ServiceDump)$)/
 
-/** These find nothing, as in Consul for an unknown peer. The local query still runs, so that blocking queries wait. */
+/** These pass the name on as `?peer`, which their route answers or refuses. */
 function readsFromPeer({ method }: Call, { field }: Scope): boolean {
   return field === 'PeerName' && catalogReads.test(method)
+}
+
+interface RequestParts {
+  readonly handler: ApiHandler
+  readonly cancellation: Cancellation
+  readonly peerName: string | undefined
 }
 
 const noReply: ApiReply = { status: 200, headers: {}, body: nothing }
@@ -48,7 +56,7 @@ const noReply: ApiReply = { status: 200, headers: {}, body: nothing }
 async function request(
   method: Method,
   { args, peer }: Call,
-  { handler, cancellation }: { readonly handler: ApiHandler; readonly cancellation: Cancellation },
+  { handler, cancellation, peerName }: RequestParts,
 ): Promise<ApiReply> {
   if (!method.request) return noReply
   const { query = '', body = nothing, headers, ...target } = method.request(args)
@@ -56,7 +64,7 @@ async function request(
   const caller = token === '' ? {} : { 'x-consul-token': token }
   return handler({
     ...target,
-    query,
+    query: peerName === undefined ? query : `${query}&${queryOf({ peer: peerName })}`,
     body,
     headers: { ...caller, ...headers },
     cancellation,

@@ -95,7 +95,11 @@ export function foreignScopeIn(value: Value): Scope | undefined {
 }
 
 export function scopeRefusal({ field, name }: Scope): string {
-  return `${field} ${JSON.stringify(name)} is not supported: there are no peers, sameness groups, partitions or namespaces; leave it out`
+  const reason =
+    field === 'PeerName'
+      ? "only a peer's services can be read, and only the peer changes them"
+      : 'Consul agents have no sameness groups, partitions or namespaces here'
+  return `${field} ${JSON.stringify(name)} is not supported: ${reason}; leave it out`
 }
 
 /** Callers choose the names, so the log and the memory for them are limited. */

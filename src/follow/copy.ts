@@ -87,7 +87,8 @@ export class Copy<T> {
   }
 
   #meaningOf(error: ReplyError, reply: ApiReply, nowMs: number): Refused['is'] | 'unknown' {
-    if (error.status === 404) return 'absent'
+    // Otherwise the instances of the last peering would outlive it as a last value.
+    if (error.status === 404 || error.code === 'peering.none') return 'absent'
     // A server without a leader may not have heard of the token yet.
     if (error.status === 403) return error.isUnknownToken && isUnconfirmed(reply) ? 'unknown' : 'denied'
     if (error.code !== 'dc.unknown' || this.#rules.needsDatacenter) return 'unknown'

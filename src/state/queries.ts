@@ -10,6 +10,7 @@ import { tryOperations } from './commands/transaction.ts'
 import { prefixQuery } from './prefix-query.ts'
 import type {
   Followed,
+  FollowedInstances,
   InstanceChange,
   ListQuery,
   NodeWithChecks,
@@ -36,6 +37,7 @@ import type { TableRef } from './schema/table.ts'
 import type { CustomStore, StoreRef } from './schema/custom-store.ts'
 import { storeQueries, tableQueries, type StoreQueries, type TableQueries } from './schema/table-queries.ts'
 import { scopedQuery } from './scoped-query.ts'
+import { followShared, sharedOrLocal, type SharedNames } from './shared-names.ts'
 import { withLock, type KeyEdit, type KeyVersion, type VersionLimits } from './tables/key-versions.ts'
 import type { SessionTable } from './tables/session-table.ts'
 import type { ExpiringKeysReader } from './tables/expiring-keys.ts'
@@ -52,10 +54,12 @@ export class StateQueries {
   protected origin = 0
   readonly #current = (): Tables => this.tables
   readonly #declared: ReadonlyMap<string, unknown>
+  readonly #shared: SharedNames | undefined
 
   constructor(tables: Tables) {
     this.tables = tables
     this.schema = tables.schema
+    this.#shared = this.schema.tables.find(({ sharedNames }) => sharedNames)?.sharedNames
     this.#declared = new Map(this.schema.tables.map((each) => [each.name, tableQueries(each, this.#current)]))
   }
 
@@ -135,6 +139,21 @@ export class StateQueries {
   instances(service: string): Query<readonly ServiceInstance[]> {
     const all = this.#inCatalog(topics.instancesTopic(service), (catalog) => catalog.instances(service))
     return inSteps(all, () => this.tables.catalog.prepareService(service, 'instances'))
+  }
+
+  discovered(service: string): Query<readonly ServiceInstance[]> {
+    const local = this.instances(service)
+    return this.#shared ? sharedOrLocal(this, this.#shared, service, local) : local
+  }
+
+  sharedNames(): Query<readonly string[]> {
+    return (
+      this.#shared?.all(this) ?? {
+        key: 'no names',
+        topics: [],
+        run: () => ({ index: emptyIndex, value: [] }),
+      }
+    )
   }
 
   connectInstances(service: string): Query<readonly ServiceInstance[]> {
@@ -257,9 +276,15 @@ export class StateQueries {
     )
   }
 
-  instanceChanges(service: string): Followed<InstanceChange> {
+  instanceChanges(service: string): FollowedInstances {
+    return followShared(this.discovered(service), this.#localChanges(service))
+  }
+
+  #localChanges(service: string): Followed<InstanceChange> {
     const name = topics.foldCase(service)
     return this.#follow(this.instances(service), (index) => {
+      // The reader may still have the instances of a peer under this name.
+      if (index < this.tables.sharingChangedAt) return undefined
       const marks = this.tables.changes.instances.after(
         index,
         (mark) => topics.foldCase(mark.service) === name,

@@ -107,6 +107,11 @@ export interface Followed<Change> {
   after(index: number): readonly Change[] | undefined
 }
 
+export interface FollowedInstances extends Followed<InstanceChange> {
+  /** All instances now. `after` continues from them. */
+  present(): readonly ServiceInstance[]
+}
+
 /** Number of records of each kind. */
 export interface StateSizes {
   readonly nodes: number
@@ -180,6 +185,10 @@ export interface StateReader {
   services(): Query<ReadonlyMap<string, readonly string[]>>
   /** The name ignores case. Sorted by node, then by service ID. */
   instances(service: string): Query<readonly ServiceInstance[]>
+  /** What a program finds under the name: a peer's instances while it is shared, whatever their health, or else `instances`. */
+  discovered(service: string): Query<readonly ServiceInstance[]>
+  /** Case-folded and sorted. */
+  sharedNames(): Query<readonly string[]>
   /** The proxies of a service and its native instances, in the same order. */
   connectInstances(service: string): Query<readonly ServiceInstance[]>
   /** Its index only moves from format level 4. */
@@ -216,7 +225,8 @@ export interface StateReader {
   lockDelays(): Query<readonly LockDelay[]>
   /** Changes of one key, or of all keys with this prefix. */
   keyChanges(key: string, how: { readonly recurse: boolean }): Followed<KeyChange>
-  instanceChanges(service: string): Followed<InstanceChange>
+  /** Changes of `discovered`, for one reader. */
+  instanceChanges(service: string): FollowedInstances
   /** The instances of all services that changed after an index, or undefined if some may be missing. */
   instanceMarksAfter(index: number): readonly InstanceMark[] | undefined
   serviceChanges(): Followed<ServiceChange>

@@ -66,9 +66,9 @@ describe.each(['1.8.7', '1.21.4'])('a snapshot of Consul %s', (release) => {
     }
   })
 
-  test('loses no field, except for a failover to a peer', () => {
+  test('loses no field', () => {
     const lost = omissionsOf(state).filter(({ type }) => type.startsWith('field '))
-    expect(lost.map(({ name }) => name)).toEqual(release === '1.8.7' ? [] : ['invented-targets'])
+    expect(lost).toEqual([])
   })
 
   test('never shows what only the servers of Consul know', () => {
@@ -161,14 +161,12 @@ describe('a snapshot of a cluster that imports the service db from its peer stag
     ).toEqual(['shop-up'])
   })
 
-  test('lists the records of the peer, and the queries that change', () => {
+  test('lists the records of the peer', () => {
     expect(
       omissionsOf(state)
         .map(({ type, name }) => `${type}: ${name}`)
         .toSorted(),
     ).toEqual([
-      'field Service.Failover.Targets.Peer of prepared query: fallback',
-      'field Service.Peer of prepared query (it finds nothing): staged',
       'imported check: db:overall-check on app-1 from stage',
       'imported check: db:overall-check on db-9 from stage',
       'imported node: app-1 from stage',
@@ -183,9 +181,9 @@ describe('a snapshot of a cluster that imports the service db from its peer stag
     const queries = restored(state).table(preparedQueries).all().run().value
     const searches = Object.fromEntries(queries.map(({ name, search }) => [name, search]))
     expect(searches).toMatchObject({
-      staged: { nodeMeta: { 'proconsul-not-supported': 'Peer' } },
+      staged: { nodeMeta: undefined, peer: 'stage' },
       meshed: { nodeMeta: undefined, connect: true },
-      fallback: { nodeMeta: undefined, failover: { targets: ['dc2'] } },
+      fallback: { nodeMeta: undefined, failover: { targets: [{ peer: 'stage' }, 'dc2'] } },
       local: { nodeMeta: undefined },
     })
   })

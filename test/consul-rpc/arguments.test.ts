@@ -10,6 +10,7 @@ import { unreadArguments } from '../../src/consul-rpc/arguments.ts'
 import { callOf, type Answer, type Call, type Outcome } from '../../src/consul-rpc/calls.ts'
 import { encodeValues, readValue, textOf } from '../../src/base/msgpack/value.ts'
 import { ask, registryWorld, type RegistryWorld } from '../support/api-world.ts'
+import { imported, peersIn } from '../features/peering/reads/imports.ts'
 import { peered } from './peered.ts'
 import { methods } from './all-methods.ts'
 
@@ -47,20 +48,28 @@ test('every argument of a current agent is known', () => {
   expect(recorded.flatMap(unreadArguments)).toEqual([])
 })
 
-test('reads for a peer find nothing, although the local catalog has the name', async () => {
+test('reads for a peer find its imports or fail, although the local catalog has the name', async () => {
   const reads = forPeer.filter((each) => !isWrite(each))
   expect(reads).toHaveLength(5)
+  for (const read of reads) expect((await send(read)).error).toMatch(/^\?peer /)
+  const peers = peersIn((command) => world.registry.write(command))
+  await peers.create('stage')
+  await peers.put(imported('db', 1, { peer: 'stage', node: 'app-1' }))
+  const answered = new Set<string>()
   for (const read of reads) {
-    const { error, result } = await send(read)
-    expect([read.method, error, result]).toMatchObject([
-      read.method,
-      undefined,
-      { Index: expect.any(Number) },
-    ])
-    expect(JSON.stringify(result)).not.toContain('app-1')
+    const { error, result = {} } = await send(read)
+    const text = JSON.stringify(result)
+    expect(error ?? text).toMatch(/^\?peer is not supported here|"PeerName":"stage"/)
+    expect(text).not.toContain(local.Address)
+    if (!error) answered.add(read.method)
     const here = await send({ ...read, args: { ...read.args, PeerName: undefined } })
-    expect(JSON.stringify(here.result)).toContain('app-1')
+    expect(JSON.stringify(here.result)).toContain(local.Address)
   }
+  expect([...answered].toSorted()).toEqual([
+    'Catalog.NodeServices',
+    'Catalog.ServiceNodes',
+    'Health.ServiceNodes',
+  ])
 })
 
 test('writes for a peer are refused, and leave the local node of that name alone', async () => {

@@ -17,6 +17,7 @@ import { aCheck, aNode, aService } from '../state/builders.ts'
 import { aclWorld } from '../support/acl-world.ts'
 import { ask, registryWorld } from '../support/api-world.ts'
 import { eventually } from '../support/eventually.ts'
+import { imported, peersIn } from '../features/peering/reads/imports.ts'
 import { peered } from './peered.ts'
 
 const contract = join(import.meta.dirname, '../../proto/consul/subscribe.proto')
@@ -347,12 +348,20 @@ test('a subscription for a peer gets no local instance, and one for a partition 
       checks: [],
     })
   add('a')
+  const imports = peersIn((command) => registry.write(command))
+  await imports.create('stage')
   const local = recorded(peered.subscriptions.local)
   const peers = [recorded(peered.subscriptions.peer), subscribe({ Topic: 1, Key: 'db', PeerName: 'stage' })]
   await eventually('the snapshots', () => [local, ...peers].every(({ index }) => index > 0))
   add('b')
   await eventually('the change', () => local.known.size === 2)
   for (const { known, error } of peers) expect([known.size, error]).toEqual([0, undefined])
+  await imports.put(imported('db', 1, { peer: 'stage' }))
+  await eventually('the import', () => peers.every(({ known }) => known.has('n1 db-1')))
+  const named = { PeerName: 'stage' }
+  expect(peers[0]?.events.at(-1)?.EventBatch?.Events).toMatchObject([
+    { ServiceHealth: { CheckServiceNode: { Node: named, Service: named, Checks: [named] } } },
+  ])
 
   const other = subscribe({ Topic: 1, NamedSubject: { Key: 'db', Partition: 'team' } })
   await eventually('the refusal', () => other.error?.code === status.INVALID_ARGUMENT)

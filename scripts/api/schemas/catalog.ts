@@ -23,12 +23,15 @@ import { connect, proxy } from './proxy.ts'
 
 export const statuses = statusType.choices ?? []
 
+const ofImport = { 'PeerName?': text('The peer that it is imported from. Empty or absent if it is local.') }
+
 export const node = returned('Node', 'A host in the catalog.', nodeRecord, {
   ID: "The node's UUID. It may be empty for a node without an agent.",
   Node: "The node's name.",
   Address: "The node's IP address or host name.",
   TaggedAddresses: 'Further addresses, by names such as `lan` and `wan`.',
-  Datacenter: text("The node's datacenter."),
+  Datacenter: text("The node's datacenter. For an import, that of the exporter."),
+  ...ofImport,
 })
 
 export const weights = returned(
@@ -64,7 +67,7 @@ export const service = returned('Service', 'An instance of a service in the cata
   EnableTagOverride: 'The agent keeps tags that others change in the catalog.',
   'Proxy?': about(proxy, 'For a proxy or gateway.'),
   'Connect?': about(connect, 'For a service in the mesh.'),
-  'PeerName?': text('Always empty.'),
+  ...ofImport,
   ...inNamespace,
 })
 
@@ -113,6 +116,7 @@ export const check = returned('Check', 'A health check with its latest result.',
     'Empty for the checks of agents.',
   ),
   ExposedPort: integer('The port on which a proxy exposes the check, or 0.'),
+  ...ofImport,
   ...inNamespace,
 })
 
@@ -132,10 +136,21 @@ export const checkInput = model(
   'CheckInput',
   'A check to write to the catalog. It needs a `CheckID` or a `Name`, and is critical by default.',
   {
-    ...writable(check, 'ServiceName', 'ServiceTags', 'ExposedPort'),
+    ...writable(check, 'ServiceName', 'ServiceTags', 'ExposedPort', 'PeerName'),
     'ModifyIndex?': integer('For `cas` and `delete-cas` in a transaction.'),
   },
 )
+
+export const peer = {
+  'peer?':
+    'Reads the imports from this [peer](../peering.md) instead of the catalog. An unknown peer has none. Status 400 while the datacenter has no peering, and 500 until a new peer has sent them. Endpoints without this parameter refuse it with 400.',
+}
+export const peerState = {
+  'X-Proconsul-Peer-State':
+    'If the answer comes from a peering: its state. Unless that is `ACTIVE`, the imports may be outdated.',
+}
+export const sharedName =
+  "Under a [shared name](../peering.md), it has the peer's instances instead of the local ones."
 
 export const ofService = { service: "The service's name." }
 export const ofNode = { node: "The node's name." }

@@ -28,11 +28,14 @@ import {
   nodeMeta,
   ofNode,
   ofService,
+  peer,
+  peerState,
   registered,
   seesInstances,
   seesNodes,
   service,
   serviceInput,
+  sharedName,
   tag,
 } from '../schemas/catalog.ts'
 
@@ -119,14 +122,20 @@ export const catalog: Topic = {
     }),
     operation('listServices', 'GET /v1/catalog/services', 'List services', {
       ...reading,
-      parameters: { ...nodeMeta, ...filter },
+      parameters: { ...nodeMeta, ...filter, ...peer },
+      headers: peerState,
       returns: map(texts(), 'The tags of all instances, by service.'),
     }),
     operation(
       'listCatalogInstances',
       'GET /v1/catalog/service/{service}',
       'List the instances of a service',
-      instances,
+      {
+        ...instances,
+        details: sharedName,
+        parameters: { ...instances.parameters, ...peer },
+        headers: peerState,
+      },
     ),
     operation(
       'listCatalogProxies',
@@ -136,7 +145,8 @@ export const catalog: Topic = {
     ),
     operation('readNode', 'GET /v1/catalog/node/{node}', 'Read a node', {
       ...reading,
-      parameters: { ...ofNode, ...registered, ...filter },
+      parameters: { ...ofNode, ...registered, ...filter, ...peer },
+      headers: peerState,
       returns: orNull(
         object(
           { Node: about(node, 'The node.'), Services: map(service, 'Its instances, by ID.') },
@@ -164,7 +174,7 @@ export const catalog: Topic = {
         'A node, with an instance and checks to create or replace on it. It needs an `Address` unless `SkipNodeUpdate` is set.',
         optional(
           {
-            ...writable(node, 'Meta'),
+            ...writable(node, 'Meta', 'PeerName'),
             NodeMeta: labels("The node's metadata."),
             SkipNodeUpdate: flag('Leaves an existing node as it is.'),
             Service: about(serviceInput, 'An instance. It needs `Service`.'),

@@ -42,7 +42,7 @@ export const changes: Topic = {
       ...stream({ ...ofService, ...healthy, ...tag, ...nodeMeta, ...filter }),
       needs: seesInstances,
       details:
-        '`put` has an [Instance](health.md#instance). `delete` has `Node`, `ServiceID` and `ServiceName`, and is also sent when an instance no longer matches.',
+        '`put` has an [Instance](health.md#instance). `delete` has `Node`, `ServiceID` and `ServiceName`, and is also sent when an instance no longer matches. The stream follows a [shared name](../peering.md), and sends `reset` when sharing starts or ends.',
     }),
     operation('streamServices', 'GET /v1/watch/services', 'Stream the list of services', {
       ...stream({}),

@@ -9,6 +9,9 @@ import {
   nodeMeta,
   ofNode,
   ofService,
+  peer,
+  peerState,
+  sharedName,
   registered,
   seesInstances,
   statuses,
@@ -31,8 +34,9 @@ export const health: Topic = {
   operations: [
     operation('listInstances', 'GET /v1/health/service/{service}', 'Find the instances of a service', {
       ...instances,
-      details:
-        'Connect to `Service.Address`, or to `Node.Address` if that is empty. To watch the service, repeat the request with `index`.',
+      parameters: { ...instances.parameters, ...peer },
+      headers: { ...instances.headers, ...peerState },
+      details: `Connect to \`Service.Address\`, or to \`Node.Address\` if that is empty. To watch the service, repeat the request with \`index\`. ${sharedName}`,
       examples: [{ target: '/v1/health/service/shop?passing&tag=blue' }],
     }),
     operation('listMeshInstances', 'GET /v1/health/connect/{service}', 'Find the proxies of a service', {

@@ -19,8 +19,8 @@ const query = exchanged('PreparedQuery', 'A stored search for instances.', prepa
     'Where else to search if this datacenter has no healthy instance. The first datacenter that has one answers. Unknown and unreachable ones are skipped.',
   NearestN: 'First tries this many other datacenters, the nearest first.',
   Datacenters: 'Then tries these, in order.',
-  Targets: 'Datacenters to try in order, instead of `NearestN` and `Datacenters`.',
-  Datacenter: 'Its name.',
+  Targets: 'Datacenters and peers to try in order, instead of `NearestN` and `Datacenters`.',
+  Datacenter: 'The name of a datacenter.',
   OnlyPassing: 'Also excludes instances with a warning. Critical ones are excluded anyway.',
   IgnoreCheckIDs: 'Checks that do not count.',
   Near: "Sorts by the distance to this node, to `_agent`, or to `_ip`, the client's node. Default: random order.",
@@ -30,18 +30,22 @@ const query = exchanged('PreparedQuery', 'A stored search for instances.', prepa
   Connect: "Finds the service's proxies and native instances.",
   DNS: 'For DNS answers.',
   TTL: 'Such as `10s`.',
-  'Service.Peer?': text(unsupported),
+  'Service.Peer': text(
+    'Searches the imports from this [peer](../peering.md) instead of the local instances. Not with `Connect`.',
+  ),
   'Service.SamenessGroup?': text(unsupported),
-  'Service.Failover.Targets.Peer?': text(unsupported),
+  'Service.Failover.Targets.Peer': text(
+    'The name of a peer, instead of `Datacenter`. Peers that are `FAILING` are tried last.',
+  ),
 })
 
 const result = model('QueryResult', 'The instances that a query found.', {
   Service: "The service's name.",
   Nodes: list(instance, 'Empty if no reachable datacenter has a healthy instance.'),
   DNS: object({ TTL: 'As in the query.' }, 'For DNS answers.'),
-  Datacenter: 'Where they were found.',
-  Failovers: integer('How many other datacenters were tried.'),
-  PeerName: 'Always empty.',
+  Datacenter: 'Where they were found. Empty if that is a peer.',
+  Failovers: integer('How many other datacenters and peers were tried.'),
+  PeerName: 'The peer in which they were found, or empty.',
   ...readFacts,
   ...inNamespace,
 })

@@ -37,7 +37,7 @@ const agentService = model('AgentService', 'An instance as its agent knows it, w
   ...syncError,
 })
 const agentCheck = model('AgentCheck', 'A check as its agent knows it. Its indexes are 0.', {
-  ...membersOf(check),
+  ...membersOf(check, 'PeerName'),
   ...syncError,
 })
 

@@ -18,6 +18,8 @@ export interface Subject<Change extends { readonly index: number }> {
   readonly changes: Followed<Change>
   /** Permission that callers need for the stream; undefined: none. */
   readonly permission?: Permission | undefined
+  /** Throws while the items are unknown, which refuses or ends the stream. */
+  requireKnown?(): void
   /** An event for each existing item; undefined for those that the caller may not see. */
   present(viewer: Authorizer | undefined): Iterable<StreamEvent | undefined>
   /** Undefined if the caller may not see it. */
@@ -46,6 +48,7 @@ export async function follow<Change extends { readonly index: number }>(
   await registry.readBarrier(mode)
   await rights.renew()
   requirePermission(subject, rights)
+  subject.requireKnown?.()
   const known = haveRightsChangedSince(last, context, call) ? undefined : last
   const { cancellation } = call.request
   const follower = new Follower(context, subject, { mode, cancellation, rights })
@@ -113,6 +116,7 @@ class Follower<Change extends { readonly index: number }> {
     while (!cancellation.cancelled) {
       // Different permissions make different items visible, possibly fewer.
       if (rights.authorizer && (await this.#haveRightsChanged(rights.authorizer))) position = undefined
+      this.#subject.requireKnown?.()
       const news = position === undefined ? undefined : changes.after(position)
       const reached = state.applied
       if (!news) yield* this.#present(reached)

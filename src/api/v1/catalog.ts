@@ -107,7 +107,7 @@ export function encodeTags(tags: Tags): Buffer {
 }
 
 export function readService(context: RegistryContext, call: Call): Promise<ApiReply> {
-  return readInstances(context, call, context.registry.state.instances(nameOf(call, 'service name')))
+  return readInstances(context, call, context.registry.state.discovered(nameOf(call, 'service name')))
 }
 
 /** Responds with these instances, and accepts all parameters of `readService`. */

@@ -17,7 +17,7 @@ import { visibleChecks, visibleInstances, type Visibility } from '../reading/vis
 import { nameOf } from './catalog.ts'
 
 export function readService(context: RegistryContext, call: Call): Promise<ApiReply> {
-  return readInstances(context, call, context.registry.state.instances(nameOf(call, 'service name')))
+  return readInstances(context, call, context.registry.state.discovered(nameOf(call, 'service name')))
 }
 
 /** Responds with these instances, and accepts all parameters of `readService`. */

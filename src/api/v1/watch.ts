@@ -12,6 +12,7 @@ import { follow } from '../reading/following.ts'
 import { kvText } from '../../consul-json/kv.ts'
 import { instanceJson } from '../../consul-json/instance.ts'
 import { healthyInstancesWanted } from '../reading/narrowing.ts'
+import { requireArrival } from '../reading/peers.ts'
 import type { RegistryContext } from '../reading/registry-context.ts'
 import { seesNode, seesNodes, seesService, visibleInstances } from '../reading/visibility.ts'
 import { runSteps } from '../../base/steps.ts'
@@ -98,12 +99,15 @@ export async function watchInstances(context: RegistryContext, call: Call): Prom
       : undefined
     return json && filter.keep(json) ? { name: 'put', data: JSON.stringify(json) } : undefined
   }
-  await runSteps(state.instances(service).prepare?.() ?? [])
+  const query = state.discovered(service)
+  const changes = state.instanceChanges(service)
+  await runSteps(query.prepare?.() ?? [])
   return follow<InstanceChange>(context, call, {
-    changes: state.instanceChanges(service),
+    changes,
+    requireKnown: () => void requireArrival(query),
     present(viewer) {
       filter.renew()
-      return eventsOf(state.instances(service).run().value, (instance) =>
+      return eventsOf(changes.present(), (instance) =>
         !viewer || visibleInstances.isShown(instance, viewer) ? put(instance) : undefined,
       )
     },

@@ -94,17 +94,16 @@ export class Subscriptions {
         status.INVALID_ARGUMENT,
         `topic ${number} is not supported: only instances, proxies and service names can be followed`,
       )
-    const target = `${topic.path(NamedSubject?.Key || Key)}?dc=${encodeURIComponent(Datacenter)}${topic.options ?? ''}`
     const scope = scopeOf(call.request) ?? scopeOf(NamedSubject ?? {})
     if (scope && scope.field !== 'PeerName')
       throw new SubscriptionError(status.INVALID_ARGUMENT, scopeRefusal(scope))
-    // A peer has no rows, as an unknown one in Consul. The local query only provides the index.
-    const key = scope ? `peer ${target}` : target
-    const feed = this.#feeds.join(key, scope ? { ...topic, rows: () => [] } : topic)
+    const peer = scope ? `&peer=${encodeURIComponent(scope.name)}` : ''
+    const target = `${topic.path(NamedSubject?.Key || Key)}?dc=${encodeURIComponent(Datacenter)}${peer}${topic.options ?? ''}`
+    const feed = this.#feeds.join(target, topic)
     try {
       await this.#send(call, feed, target, cancellation)
     } finally {
-      this.#feeds.leave(key, feed)
+      this.#feeds.leave(target, feed)
     }
   }
 

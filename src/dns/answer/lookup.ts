@@ -22,6 +22,7 @@ import { canTakeTraffic, evaluateChosen, evaluatorOf, listedOf, type ToCandidate
 import { rcode, recordType } from './message.ts'
 import { encodeLabels, encodeName, isHostName, questionAt, splitName } from './name.ts'
 import { atPort, findPort, portInTag } from './named-ports.ts'
+import { isPeer } from './peer-place.ts'
 import { addressRecord, metaRecords, nsTargetAt, recordOf, soaRecord } from './records.ts'
 import { addressWeights, nodeAddress, serviceAddress, serviceRows } from './service-rows.ts'
 import { serviceTtl } from './service-ttl.ts'
@@ -177,7 +178,8 @@ export class Lookup {
     // An alias into another namespace was registered on purpose.
     if (!directory.rule || depth > 0) return false
     return isRefused(directory.rule, subject, nsLabel, {
-      isAgent: (name) => isOfAgent(this.#read(directory.node(name, datacenter))?.node ?? {}),
+      isAgent: (name) =>
+        !isPeer(datacenter) && isOfAgent(this.#read(directory.node(name, datacenter))?.node ?? {}),
       ownerOf: (address) => this.#read(directory.addressOwner(address)),
     })
   }
@@ -234,7 +236,7 @@ export class Lookup {
   }
 
   #isDatacenter(name: string | undefined): boolean {
-    if (name === undefined) return true
+    if (name === undefined || isPeer(name)) return true
     const isIn = (list: 'seen' | 'complete'): boolean =>
       this.#read(this.#directory.datacenters(list))?.includes(name) === true
     return isIn('seen') || isIn('complete')

@@ -6,6 +6,7 @@ import type { ToCandidate } from './candidates.ts'
 import { parseIp } from '../../base/net/ip.ts'
 import { recordType } from './message.ts'
 import { encodeName, isHostName } from './name.ts'
+import { isPeer } from './peer-place.ts'
 import { addressRecord, metaRecords, srvRecord, srvTargetAt } from './records.ts'
 
 export interface RowSettings {
@@ -102,7 +103,9 @@ function targetOf(name: string, instance: Instance, settings: RowSettings): Targ
   const nodeName = `${node.name}.node.${datacenter}.${domain}`
   const isNode = name === nodeName
   const owner = isNode ? pointerPlaceholder : encodeName(nodeName, question)
-  const meta = additionalMeta && owner ? metaRecords(node.meta, { owner, ttl }) : []
+  // Under a plain name, the metadata of a peer's node would appear as that of a local node with its name.
+  const hasNodeName = !instance.peer || isPeer(datacenter)
+  const meta = additionalMeta && owner && hasNodeName ? metaRecords(node.meta, { owner, ttl }) : []
   const own = isNode ? [...addresses, ...meta] : addresses
   return { name: encoded, own, others: isNode ? [] : meta, message: 0 }
 }

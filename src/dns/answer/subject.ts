@@ -3,6 +3,7 @@ import { namespaceFault } from '../../base/rules/namespace.ts'
 import type { DeclaredName } from '../declared-name.ts'
 import { hexOfReversed, ipOfHex, isReversedNet } from './ip.ts'
 import { labelText } from './name.ts'
+import { isPeer, placeOfPeer } from './peer-place.ts'
 
 export type Subject =
   | { readonly kind: 'service'; readonly names: readonly ServiceName[]; readonly isSrvOnly: boolean }
@@ -33,7 +34,7 @@ export interface ServiceName {
 export interface ParsedName {
   /** The domain at the end of the name. Undefined if it is not ours. */
   readonly domain: string | undefined
-  /** The datacenter in the name, unless it is our own. */
+  /** The datacenter in the name, unless it is our own. It may be a peer, as `east.peer`. */
   readonly datacenter?: string | undefined
   /** The label before `.ns`, if the name has one. */
   readonly nsLabel?: string | undefined
@@ -75,13 +76,15 @@ export function subjectOf(
   const subject = isBare
     ? between
     : withPort(subjectBefore(keyword, before.map(labelText), declared.get(keyword)), port)
-  // Addresses do not depend on a datacenter, `dc` is above all datacenters, and `port` above all ports.
+  // Addresses do not depend on a datacenter, and `dc`, `peer` and `port` are above all datacenters, peers and ports.
   const isEverywhere =
     subject.kind === 'address' ||
-    (isBare && others.length === 1 && (others[0] === 'dc' || others[0] === 'port'))
+    (isBare && others.length === 1 && ['dc', 'peer', 'port'].includes(others[0] as string))
   if (after.length === 0 || isEverywhere) return { domain, zone, subject, nsLabel }
   const named = datacenterIn(after)
-  if (named === undefined) return { domain, zone, subject: nothing }
+  // A peer shares only services and their nodes, not its queries or its mesh.
+  if (named === undefined || (isPeer(named) && declared.has(keyword)))
+    return { domain, zone, subject: nothing }
   return { domain, zone, subject, nsLabel, datacenter: named === datacenter ? undefined : named }
 }
 
@@ -132,14 +135,17 @@ function namespaceIn(
   { datacenter, declared }: Omit<LocalNames, 'domains'>,
 ): { readonly nsLabel?: string; readonly others: readonly string[] } {
   let at = labels.length - 1
-  while (labels[at] === 'dc' || labels[at] === 'port') at -= 2
+  const isKeyword = (label = ''): boolean => keywords.has(label) || declared.has(label)
+  // In `service.peer`, `peer` is a datacenter.
+  const endsPeer = (): boolean => labels[at] === 'peer' && !isKeyword(labels[at - 1])
+  while (labels[at] === 'dc' || labels[at] === 'port' || endsPeer()) at -= 2
   if (labels[at] !== 'ns') return { others: labels }
   // Resolvers query `ns.consul` and `dev.ns.consul` on their way to a longer name.
   if (at === 0) return { others: labels.slice(1) }
   const namespace = labels[at - 1] ?? ''
   const { keyword, before } = keywordIn(labels.slice(0, at - 1), declared)
   // `_web._tcp.service.ns` and `node.service.ns` were names in a datacenter `ns` before there were namespaces.
-  const followsKeyword = at === labels.length - 1 && (keywords.has(namespace) || declared.has(namespace))
+  const followsKeyword = at === labels.length - 1 && isKeyword(namespace)
   const needsKeyword = at > 1 && (keyword === '' || before.length === 0)
   if (followsKeyword && (datacenter === 'ns' || needsKeyword)) return { others: labels }
   const isPlaced = at === 1 || keyword !== '' || before.length > 0
@@ -161,8 +167,10 @@ export function qualified(name: string, namespace: string | undefined, place: Lo
 }
 
 /** The labels between the keyword and the domain, in the names that answers point to. */
-export const placeLabels = (datacenter: string, namespace: string | undefined): string =>
-  namespace === undefined ? datacenter : `${namespace}.ns.${datacenter}.dc`
+export function placeLabels(datacenter: string, namespace: string | undefined): string {
+  if (namespace === undefined) return datacenter
+  return `${namespace}.ns.${isPeer(datacenter) ? datacenter : `${datacenter}.dc`}`
+}
 
 /** Takes `grpc.port` out of the labels after the keyword, before or after those of the datacenter. */
 function portIn(labels: readonly string[]): { readonly port?: string; readonly after: readonly string[] } {
@@ -177,9 +185,11 @@ function withPort(subject: Subject, port: string | undefined): Subject {
   return { ...subject, names: subject.names.map((name) => ({ ...name, port })) }
 }
 
-/** Accepts `dc1`, and `dc1.dc` as used by newer clients. */
+/** Accepts `dc1`, `dc1.dc` as used by newer clients, and `east.peer`. */
 function datacenterIn([name = '', kind = 'dc', ...more]: readonly string[]): string | undefined {
-  return kind === 'dc' && more.length === 0 && /^[a-z0-9_-]+$/.test(name) ? name : undefined
+  if (more.length > 0 || !/^[a-z0-9_-]+$/.test(name)) return undefined
+  if (kind === 'peer') return placeOfPeer(name)
+  return kind === 'dc' ? name : undefined
 }
 
 const keywordsServed = new Set(['service', 'node', 'addr'])

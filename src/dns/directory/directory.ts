@@ -1,7 +1,7 @@
 import type { PortRule } from '../../base/rules/namespace.ts'
 import type { Authorizer } from '../../ports/access.ts'
 import type { Query, Topic } from '../../state/reader.ts'
-import type { CheckRecord, CheckStatus, NodeRecord, ServiceRecord } from '../../state/records.ts'
+import type { CheckRecord, CheckStatus, NodeRecord, PeerOrigin, ServiceRecord } from '../../state/records.ts'
 import type { DeclaredName, DeclaredResult } from '../declared-name.ts'
 
 /** The data has not arrived yet. Retry when one of the query's topics changes. */
@@ -19,6 +19,8 @@ export interface Instance {
   readonly checks: readonly Pick<CheckRecord, 'status'>[]
   /** Set while the instance stays in use although it is failing. */
   readonly protectedAs?: CheckStatus
+  /** Set if the instance is imported. */
+  readonly peer?: Pick<PeerOrigin, 'name'>
 }
 
 /** The owner of an address: a node, or a service with its own address. */
@@ -40,7 +42,7 @@ export interface Scope {
 
 /**
  * One namespace of the registry as DNS sees it. Returned values are immutable. Without a
- * datacenter, queries refer to the local one.
+ * datacenter, queries refer to the local one. For `instances` and `node`, it may be a peer, as `east.peer`.
  */
 export interface Directory {
   /** Undefined for `default`. */

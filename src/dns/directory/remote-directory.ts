@@ -26,6 +26,7 @@ import {
 } from './directory.ts'
 import { instancesWithWanAddresses, nodeWithWanAddress } from './wan-addresses.ts'
 import { readDatacenters, readInstances, readNode, readAddressOwner } from './remote-records.ts'
+import { isPeer, peerAt } from '../answer/peer-place.ts'
 import type { DeclaredName } from '../declared-name.ts'
 import type { DnsConfig } from '../../config/dns.ts'
 
@@ -59,7 +60,7 @@ export class RemoteDirectory implements Directory {
   }
 
   instances(service: string, datacenter?: string, namespace?: string): Query<readonly Instance[] | Pending> {
-    const isFar = datacenter !== undefined && this.#settings.translateWanAddrs
+    const isFar = this.#isFar(datacenter)
     const read = isFar ? (json: unknown) => instancesWithWanAddresses(readInstances(json)) : readInstances
     return this.#query(
       `/v1/health/service/${encodeURIComponent(service)}${scope(datacenter)}`,
@@ -73,7 +74,7 @@ export class RemoteDirectory implements Directory {
     datacenter?: string,
     namespace?: string,
   ): Query<{ readonly node: Node } | undefined | Pending> {
-    const isFar = datacenter !== undefined && this.#settings.translateWanAddrs
+    const isFar = this.#isFar(datacenter)
     const read = isFar ? (json: unknown) => nodeWithWanAddress(readNode(json)) : readNode
     return this.#query(`/v1/catalog/node/${encodeURIComponent(name)}${scope(datacenter)}`, read, namespace)
   }
@@ -132,6 +133,11 @@ export class RemoteDirectory implements Directory {
   /** Discards all results. Those that a query is waiting for are requested again immediately, the others on demand. */
   forget(): void {
     this.#replicas.clear()
+  }
+
+  /** Whether WAN addresses apply. A peer's are meant for its own federation, so they do not, as in Consul. */
+  #isFar(datacenter: string | undefined): boolean {
+    return datacenter !== undefined && !isPeer(datacenter) && this.#settings.translateWanAddrs
   }
 
   /** `url` is that of the result, whose fragment is not sent. `read` gets undefined for what does not exist. */
@@ -198,6 +204,7 @@ export function isRemote(topic: Topic): boolean {
 }
 
 function scope(datacenter: string | undefined, caller?: string): string {
+  if (isPeer(datacenter)) return `?peer=${peerAt(datacenter)}`
   const parts = [datacenter !== undefined && `dc=${datacenter}`, caller !== undefined && `caller=${caller}`]
   const given = parts.filter(Boolean)
   return given.length === 0 ? '' : `?${given.join('&')}`

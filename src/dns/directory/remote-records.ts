@@ -14,6 +14,7 @@ export function readInstances(json: unknown): readonly Instance[] {
     if (!service) return []
     // Keep only the required fields, because there may be thousands of instances.
     const { name, tags, address, port, ports, taggedAddresses, weights } = service
+    const peer = membersOf(Service)['PeerName']
     return {
       node: node.fromJson(Node),
       service: { name, tags, address, port, taggedAddresses, weights, ...(ports && { ports }) },
@@ -23,6 +24,7 @@ export function readInstances(json: unknown): readonly Instance[] {
         ),
       })),
       ...(Protected === true && { protectedAs: 'critical' as const }),
+      ...(typeof peer === 'string' && peer !== '' && { peer: { name: peer } }),
     }
   })
 }

@@ -28,7 +28,9 @@ export class StateDirectory implements LocalDirectory {
   }
 
   instances(service: string): ReturnType<LocalDirectory['instances']> {
-    return this.#whenPrepared(this.#state.instances(service))
+    const query = this.#state.discovered(service)
+    if (!query.peering?.()?.isAwaited) return this.#whenPrepared(query)
+    return { key: query.key, topics: query.topics, run: () => ({ index: 1, value: pending }) }
   }
 
   node(name: string): ReturnType<StateReader['node']> {

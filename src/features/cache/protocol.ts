@@ -64,6 +64,11 @@ export interface Marks {
   readonly isPartial?: true
   /** The server sends no rows, so the agent forwards reads of this subject. */
   readonly refused?: 'denied' | 'too-large' | 'unknown'
+  /** Only for a shared name: the peer whose instances the rows are, and the state of that peering. */
+  readonly peer?: string
+  readonly peerState?: string
+  /** Only for the kind `services`, whose rows lack these names although they resolve. */
+  readonly sharedNames?: readonly string[]
   /** Only the kind `reply` has this. */
   readonly frame?: ReplyFrame
 }

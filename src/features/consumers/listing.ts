@@ -106,7 +106,7 @@ function serviceDetails(view: View): (row: Row) => Details | undefined {
     if (!target) return undefined
     const { Service, ...rest } = target
     if (subject.topic === 'service') return foldCase(Service) === subject.name ? rest : undefined
-    return subject.topic === 'services' || state.instances(Service).run().value.length === 0
+    return subject.topic === 'services' || state.discovered(Service).run().value.length === 0
       ? target
       : undefined
   }

@@ -2,6 +2,7 @@
 import { Cancellation } from '../../base/cancellation.ts'
 import { isPartial, type ApiReply } from '../../ports/request.ts'
 import { proxyKind } from '../../records/proxy.ts'
+import { isImported } from '../mesh/watch/endpoints.ts'
 import { isRefusal } from './api-server.ts'
 import {
   exportOf,
@@ -118,8 +119,9 @@ export class Exporter {
       `/v1/health/service/${name}?tag=${encodeURIComponent(tag)}`,
       followed.cancellation,
       (reply) => {
+        const local = jsonIn<readonly Row[]>(reply).filter((row) => !isImported(row))
         // A sidecar inherits its service's tags, but accepts no plaintext traffic.
-        const rows = jsonIn<readonly Row[]>(reply).filter(
+        const rows = local.filter(
           ({ Node, Service }) => Node.Node.toLowerCase() !== node.toLowerCase() && Service.Kind !== proxyKind,
         )
         followed.isHidden = isPartial(reply)

@@ -2,6 +2,7 @@
 import { shuffle } from '../../base/random.ts'
 import { candidateOf, trafficWeights, worstStatus, type Candidate } from '../../base/rules/traffic.ts'
 import { distanceFrom, nearestFirst } from '../../api/reading/near.ts'
+import { localNodeOf } from '../../api/reading/peers.ts'
 import { isProtected } from '../../api/reading/protected-instances.ts'
 import type { RegistryContext } from '../../api/reading/registry-context.ts'
 import type { Search } from './record.ts'
@@ -68,7 +69,7 @@ export async function arranged(
 ): Promise<SortedInstances> {
   const shuffled = shuffle([...instances], random)
   const distance = near === '' ? (): number => 0 : distanceFrom(near, state)
-  const distanceOf = ({ node }: ServiceInstance): number => distance(node.name)
+  const distanceOf = (instance: ServiceInstance): number => distance(localNodeOf(instance))
   const rows = near === '' ? shuffled : await nearestFirst(shuffled, distanceOf)
   const [first, last] = [rows[0], rows.at(-1)]
   const isOrdered = first !== undefined && last !== undefined && distanceOf(first) !== distanceOf(last)

@@ -1,6 +1,8 @@
-/** Searches other datacenters for a prepared query that finds no instances here. */
+/** Searches other datacenters and peers for a prepared query that finds no instances here. */
 import { Cancellation } from '../../base/cancellation.ts'
-import { search as searchType, type Search } from './record.ts'
+import { peeringTable } from '../peering/state/peerings.ts'
+import { foldCase } from '../../state/topics.ts'
+import { search as searchType, withoutPeers, type Search, type Target } from './record.ts'
 import { encodeJson } from '../../consul-json/encode.ts'
 import { protectedHeader } from '../../api/reading/protected-instances.ts'
 import type { RegistryContext } from '../../api/reading/registry-context.ts'
@@ -19,17 +21,22 @@ const nothing = Buffer.from('[]')
 
 type RemoteResult = Omit<Found, 'isPartial'> & { readonly isHealthy: boolean }
 
+/** Resolves with undefined if the imports from that peer have no usable instance. */
+export type SearchInPeer = (peer: string) => Promise<Found['rows'] | undefined>
+
 /**
- * Returns the result of the first datacenter with healthy instances, or else of the first with protected
- * instances. The next datacenter is queried if one has no healthy instances or is slow.
+ * Returns the result of the first target with healthy instances, or else of the first with protected
+ * instances. The next target is queried if one has no healthy instances or is slow.
  */
 export async function searchElsewhere(
   { registry, clock, log }: RegistryContext,
   search: Search,
   { mode, limit, request }: ExecuteOptions,
+  searchInPeer: SearchInPeer,
 ): Promise<RemoteResult> {
   const query = `limit=${limit}${mode === 'default' ? '' : `&${mode}`}`
-  const body = encodeJson(searchType.toJson(search))
+  // Our names for peers mean nothing in another datacenter.
+  const body = encodeJson(searchType.toJson(withoutPeers(search)))
   const headers = tokenHeaders(request)
   const cancellation = new Cancellation()
   const forget = request.cancellation.onCancel(() => cancellation.cancel())
@@ -57,13 +64,16 @@ export async function searchElsewhere(
     }
   }
 
+  const askPeer = async (peer: string): Promise<void> => {
+    const rows = await searchInPeer(peer)
+    if (!rows || cancellation.cancelled) return
+    best = { rows, datacenter: registry.datacenter, peer, isHealthy: true, isProtected: false }
+    cancellation.cancel()
+  }
+
   const answers: Promise<void>[] = []
-  const datacenters = datacentersToSearch(registry.datacenters(), search)
-  // Datacenters that did not respond recently come last.
-  for (const datacenter of datacenters.toSorted(
-    (a, b) => Number(registry.isUnreachable(a)) - Number(registry.isUnreachable(b)),
-  )) {
-    const answer = ask(datacenter)
+  for (const target of doubtfulLast(registry, targetsToSearch(registry.datacenters(), search))) {
+    const answer = typeof target === 'string' ? ask(target) : askPeer(target.peer)
     answers.push(answer)
     let cancelTimer = (): void => {}
     const late = new Promise<void>((resolve) => (cancelTimer = clock.after(nextAfterMs, resolve)))
@@ -76,16 +86,29 @@ export async function searchElsewhere(
   return { ...best, failovers: answers.length, isOrdered: false }
 }
 
-export function hasFailover({ failover: { nearestN, datacenters = [], targets = [] } }: Search): boolean {
+/** The imports of a peer whose link is down keep their last health, so they may look healthy long after they failed. */
+function doubtfulLast(registry: RegistryContext['registry'], targets: readonly Target[]): readonly Target[] {
+  const isDoubtful = (target: Target): boolean =>
+    typeof target === 'string'
+      ? registry.isUnreachable(target)
+      : registry.state.table(peeringTable).rows().get(target.peer)?.state === 'FAILING'
+  return targets.toSorted((a, b) => Number(isDoubtful(a)) - Number(isDoubtful(b)))
+}
+
+export function failsOverToDatacenters(search: Search): boolean {
+  const { nearestN, datacenters = [], targets = [] } = withoutPeers(search).failover
   return nearestN > 0 || datacenters.length + targets.length > 0
 }
 
-/** The nearest datacenters first, then those that are listed. Each occurs once, and unknown ones are skipped. */
-export function datacentersToSearch(
-  [, ...others]: readonly string[],
-  { failover }: Search,
-): readonly string[] {
+/**
+ * The nearest datacenters first, then the targets that are listed. Each occurs once. Unknown datacenters are skipped,
+ * but unknown peers count, as in Consul.
+ */
+export function targetsToSearch([, ...others]: readonly string[], { failover }: Search): readonly Target[] {
   const { nearestN, datacenters = [], targets = [] } = failover
-  const listed = [...datacenters, ...targets].filter((name) => others.includes(name))
-  return [...new Set([...others.slice(0, nearestN), ...listed])]
+  const listed = [...datacenters, ...targets]
+    .filter((each) => typeof each !== 'string' || others.includes(each))
+    .map((each) => (typeof each === 'string' ? each : { peer: foldCase(each.peer) }))
+  const all = [...others.slice(0, nearestN), ...listed]
+  return [...new Map(all.map((each) => [JSON.stringify(each), each])).values()]
 }

@@ -2,16 +2,23 @@
 import type { Authorizer, Permission } from '../../ports/access.ts'
 import type { ApiReply } from '../../ports/request.ts'
 import { failure, type RegistryError } from '../../base/failure.ts'
-import { preparedQuery, type PreparedQueryData, type PreparedQueryRecord } from './record.ts'
+import {
+  failoverPeersOf,
+  preparedQuery,
+  withoutPeers,
+  type PreparedQueryData,
+  type PreparedQueryRecord,
+  type Search,
+} from './record.ts'
 import { preparedQueries, preparedQueryFor, type SetPreparedQueryCommand } from './table.ts'
 import type { Query, StateReader } from '../../state/reader.ts'
 import type { Call } from '../../api/call.ts'
 import { enclosed, encodeJson, encodeRows } from '../../consul-json/encode.ts'
-import { readPreparedQuery } from './json.ts'
+import { meshRefusal, readPreparedQuery } from './json.ts'
 import { lookupFault } from '../../consul-json/uuid.ts'
 import { joined } from '../../api/reading/narrowing.ts'
 import { healthy, wanted } from './choice.ts'
-import { datacentersToSearch, hasFailover } from './failover.ts'
+import { failsOverToDatacenters, targetsToSearch } from './failover.ts'
 import { pollToken, tokenIndexOf, viewerOf, withTokenOf } from './own-token.ts'
 import { instancesOf, run, type Found } from './run.ts'
 import { checkTemplate, rendered } from './template.ts'
@@ -144,10 +151,17 @@ async function execute(context: RegistryContext, call: Call, name: string): Prom
   const query = queryFor(registry.state, name)
   const near = nearOf(context, call, query)
   const runner = await withTokenOf(query, call)
-  const search = isConnect ? { ...query.search, connect: true } : query.search
+  const search = searchOf(query, isConnect)
   const found = await run(context, search, { ...runner, near, limit, mode: options.mode })
   const headers = { ...headersOf(context, options), ...(found.isPartial && runner.rights.omissionHeader) }
   return foundReply(found, query, { request: call.request, headers, meta: metaOf(context, options) })
+}
+
+/** The mesh reaches no peers. A sidecar still gets the other instances of a query that only fails over to one. */
+function searchOf({ search }: PreparedQueryRecord, isConnect = false): Search {
+  if (!isConnect && !search.connect) return search
+  if (search.peer !== undefined) throw meshRefusal()
+  return { ...withoutPeers(search), connect: true }
 }
 
 function wantsConnect({ query }: Call): boolean {
@@ -208,11 +222,19 @@ export async function followQuery(context: RegistryContext, call: Call): Promise
   const query = queryFor(state, call.rest)
   const near = nearOf(context, call, query)
   const runner = await withTokenOf(query, call)
-  const found = await run(context, query.search, { ...runner, near, limit: 0, mode: options.mode })
+  const found = await run(context, searchOf(query), {
+    ...runner,
+    near,
+    limit: 0,
+    mode: options.mode,
+    isForDns: true,
+  })
   return foundReply(found, query, {
     request: call.request,
     headers,
     meta: {
+      // DNS builds the targets of SRV records from it, so it must not be empty for a peer.
+      Datacenter: found.datacenter,
       IsFallback:
         (found.isProtected && found.failovers > 0 && found.datacenter === registry.datacenter) || undefined,
       IsOrdered: found.isOrdered,
@@ -228,15 +250,23 @@ function sourceOf({ registry }: RegistryContext, name: string, viewer?: Authoriz
   const query = kept.run().value
   if (!query) return { ...kept, run: () => ({ index: kept.run().index, value: Infinity }) }
   const { search } = rendered(query, name)
-  const isFederated = datacentersToSearch(registry.datacenters(), search).length > 0
-  const failoverMs = isFederated ? pollIntervalMs : hasFailover(search) ? slowPollIntervalMs : Infinity
-  return joined('', [kept, instancesOf(state, search)], ([, instances]) => {
+  const isFederated = targetsToSearch(registry.datacenters(), withoutPeers(search)).length > 0
+  const failoverMs = isFederated
+    ? pollIntervalMs
+    : failsOverToDatacenters(search)
+      ? slowPollIntervalMs
+      : Infinity
+  const own = joined('', [kept, instancesOf(state, search)], ([, instances]) => {
     const [isWanted, isHealthy] = [wanted(search), healthy(search)]
     const hasLocal = instances.some(
       (each) => isWanted(each) && isHealthy(each) && (!viewer || visibleInstances.isShown(each, viewer)),
     )
     return hasLocal ? Infinity : failoverMs
   })
+  return failoverPeersOf(search).reduce(
+    (all, peer) => joined('', [all, instancesOf(state, { ...search, peer })], ([waitMs]) => waitMs),
+    own,
+  )
 }
 
 interface ReplyOptions {
@@ -246,15 +276,15 @@ interface ReplyOptions {
 }
 
 function foundReply(
-  { rows, datacenter, failovers, isProtected }: Found,
+  { rows, datacenter, peer = '', failovers, isProtected }: Found,
   query: PreparedQueryRecord,
   { request, headers, meta }: ReplyOptions,
 ): Promise<ApiReply> {
   const rest = {
     DNS: { TTL: query.ttl },
-    Datacenter: datacenter,
+    Datacenter: peer === '' ? datacenter : '',
     Namespace: request.namespace,
-    PeerName: '',
+    PeerName: peer,
     Failovers: failovers,
     ...meta,
   }

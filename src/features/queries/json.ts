@@ -1,10 +1,16 @@
 /** Prepared queries as callers send them. */
 import { parseDurationMs } from '../../base/duration.ts'
-import { failure } from '../../base/failure.ts'
+import { badRequest, failure } from '../../base/failure.ts'
 import { metadataFault, metadataPairsMax } from '../../base/rules/metadata.ts'
 import { durationFault } from '../../consul-json/session-body.ts'
 import { decodeBody } from '../../records/decode.ts'
-import { preparedQuery, search as searchType, type PreparedQueryData, type Search } from './record.ts'
+import {
+  hasPeers,
+  preparedQuery,
+  search as searchType,
+  type PreparedQueryData,
+  type Search,
+} from './record.ts'
 
 /** Throws `api.bad-request` for an invalid search. */
 export function readSearch(body: Buffer): Search {
@@ -21,11 +27,17 @@ export function readPreparedQuery(body: Buffer): { readonly id: string; readonly
       ? 'Must be bound to a session'
       : (tokenFault(token) ?? searchFault(search) ?? ttlFault(ttl))
   if (fault !== undefined) throw refusal(`Invalid prepared query: ${fault}`)
+  if (search.connect && hasPeers(search)) throw meshRefusal()
   if (!['', 'name_prefix_match'].includes(template.type)) {
     throw refusal(`raft apply failed: failed compiling template: Bad Template.Type '${template.type}'`)
   }
   return { id, query: { name, session, token, template, search, ttl } }
 }
+
+export const meshRefusal = (): Error =>
+  badRequest(
+    'a prepared query with Connect cannot search a Peer, because the mesh reaches no peers; omit Connect and call the instances directly, or name a Datacenter',
+  )
 
 /** Consul shows this instead of a token. */
 export const hiddenToken = '<hidden>'

@@ -1,9 +1,11 @@
 /** Prepared queries: saved searches for service instances. Fields have the same meaning as in Consul. */
-import { fieldsOf, foreignScopeOf, hasValue, listOf, type Value } from '../../base/msgpack/value.ts'
+import { fieldsOf, foreignScopeOf, listOf, type Value } from '../../base/msgpack/value.ts'
+import { badRequest } from '../../base/failure.ts'
 import { field, record, stamps, within } from '../../records/record.ts'
 import {
   choice,
   flag,
+  isObject,
   labels,
   list,
   number,
@@ -15,22 +17,46 @@ import {
 } from '../../records/types.ts'
 import type { Unstamped } from '../../state/schema/table.ts'
 
-const datacenters = list(within('Datacenter', text, { unsupported: { Peer: '' }, jsonOrder: ['Peer'] }))
+/** The name of a datacenter, or a peer. */
+export type Target = string | { readonly peer: string }
 
-/** Targets in peers, partitions and namespaces cannot be queried. */
-const targets: Type<readonly string[]> = {
-  ...datacenters,
+const bothFields = record({ peer: field('Peer', text), datacenter: field('Datacenter', text) })
+type BothFields = TypeOf<typeof bothFields>
+
+const targetOf = ({ peer, datacenter }: BothFields): Target => (peer === '' ? datacenter : { peer })
+const bothFieldsOf = (target: Target): BothFields =>
+  typeof target === 'string' ? { peer: '', datacenter: target } : { ...target, datacenter: '' }
+
+const target: Type<Target> = {
+  ...bothFields,
+  read: (value) => targetOf(bothFields.read(value)),
+  write: (value) => (typeof value === 'string' ? { Datacenter: value } : { Peer: value.peer }),
+  toJson: (value) => bothFields.toJson(bothFieldsOf(value)),
+  fromJson(value, at) {
+    const given = bothFields.fromJson(value, at)
+    if (at !== undefined && given.peer !== '' && given.datacenter !== '')
+      throw badRequest(`${at} has both a Peer and a Datacenter; make them two targets`)
+    return targetOf(given)
+  },
+  accepts: (value) => text.accepts(isObject(value) ? value['peer'] : value),
+}
+
+const anyTargets = list(target)
+
+/** Targets in partitions and namespaces cannot be queried. */
+const targets: Type<readonly Target[]> = {
+  ...anyTargets,
   read: (value) =>
-    datacenters
-      .read(listOf(value).filter((target) => !foreignScopeOf(fieldsOf(target))))
-      .filter((name) => name !== ''),
+    anyTargets
+      .read(listOf(value).filter((each) => !foreignScopeOf(fieldsOf(each))))
+      .filter((each) => each !== ''),
 }
 
 const failover = record({
   /** Number of nearest datacenters to try before the listed ones. */
   nearestN: field('NearestN', number),
   datacenters: field('Datacenters', orNil(texts)),
-  /** Equivalent to `datacenters`, as written by newer clients. */
+  /** Replaces `datacenters` in newer clients, and may name peers. Those need format level 9. */
   targets: field('Targets', orNil(targets)),
 })
 
@@ -49,17 +75,32 @@ const localSearch = record(
     serviceMeta: field('ServiceMeta', labels),
     /** Finds the instances through which the mesh reaches the service. Needs format level 4. */
     connect: { ...field('Connect', flag), isOptional: true as const },
+    /** Searches the imports from this peer instead of the catalog. Needs format level 9. */
+    peer: { ...field('Peer', text), isOptional: true as const },
   },
-  { unsupported: { SamenessGroup: '', Peer: '' }, jsonOrder: ['Service', 'SamenessGroup'] },
+  { unsupported: { SamenessGroup: '' }, jsonOrder: ['Service', 'SamenessGroup'] },
 )
 
 /** Selects instances of a service. */
 export type Search = TypeOf<typeof localSearch>
 
-/** The field, if any, with which a Consul search selects instances outside our catalog. */
+/** The peers among the targets, each once. */
+export function failoverPeersOf({ failover: { targets = [] } }: Search): readonly string[] {
+  return [...new Set(targets.flatMap((each) => (typeof each === 'string' ? [] : each.peer)))]
+}
+
+export const hasPeers = (search: Search): boolean => !!search.peer || failoverPeersOf(search).length > 0
+
+/** The search among local instances and those of other datacenters. */
+export function withoutPeers(given: Search): Search {
+  const { peer: _, ...search } = given
+  const targets = search.failover.targets?.filter((each) => typeof each === 'string')
+  return { ...search, failover: { ...search.failover, targets } }
+}
+
+/** The field, if any, with which a Consul search selects instances that we cannot have. */
 export function foreignFieldOf(value: Value): string | undefined {
-  const fields = fieldsOf(value)
-  return foreignScopeOf(fields)?.field ?? (hasValue(fields['Peer']) ? 'Peer' : undefined)
+  return foreignScopeOf(fieldsOf(value))?.field
 }
 
 /**
@@ -69,8 +110,8 @@ export function foreignFieldOf(value: Value): string | undefined {
 export const search: Type<Search> = {
   ...localSearch,
   write(value) {
-    const { Connect, ...others } = localSearch.write(value)
-    return value.connect ? { ...others, Connect } : others
+    const { Connect, Peer, ...others } = localSearch.write(value)
+    return { ...others, ...(value.connect && { Connect }), ...(!!value.peer && { Peer }) }
   },
   read(value) {
     const read = localSearch.read(value)

@@ -1,4 +1,4 @@
-/** Runs a prepared query here, and in its failover datacenters if there are no results. */
+/** Runs a prepared query here, and in its failover targets if there are no results. */
 import type { Consistency } from '../../ports/registry.ts'
 import type { ApiReply, ApiRequest } from '../../ports/request.ts'
 import type { Search } from './record.ts'
@@ -13,23 +13,29 @@ import { readOptions } from '../../api/reading/read-options.ts'
 import type { RegistryContext } from '../../api/reading/registry-context.ts'
 import { visibleInstances } from '../../api/reading/visibility.ts'
 import type { Rights } from '../../api/rights.ts'
+import { failure } from '../../base/failure.ts'
 import { filterInSteps, runSteps } from '../../base/steps.ts'
 import { connectInstances } from '../mesh/catalog/queries.ts'
+import { asImported, asShared } from '../peering/reads/instances.ts'
+import { importedInstances } from '../peering/reads/queries.ts'
 import { arranged, healthy, wanted, type Order } from './choice.ts'
-import { fallbackHeader, searchElsewhere } from './failover.ts'
+import { fallbackHeader, searchElsewhere, type SearchInPeer } from './failover.ts'
 
 export interface ExecuteOptions extends Order {
   readonly mode: Consistency
   readonly request: Pick<ApiRequest, 'cancellation' | 'headers'>
   readonly rights: Rights
+  /** Imported instances then get an address of their own, as under a shared name. */
+  readonly isForDns?: boolean
 }
 
 export interface Found {
   /** A JSON list of instances. */
   readonly rows: Encoded
-  /** The datacenter of the instances. */
+  /** The datacenter that has the instances, or has imported them. */
   readonly datacenter: string
-  /** Number of other datacenters that were queried. */
+  readonly peer?: string | undefined
+  /** Number of other datacenters and peers that were queried. */
   readonly failovers: number
   /** The rows are sorted by distance. */
   readonly isOrdered: boolean
@@ -39,43 +45,63 @@ export interface Found {
   readonly isProtected: boolean
 }
 
+/** Throws if there is no result while a peer that was searched has yet to send the service. */
 export async function run(context: RegistryContext, search: Search, asked: ExecuteOptions): Promise<Found> {
-  const { instances, isPartial } = await find(context, search, asked)
+  const own = await find(context, search, asked)
+  const { instances } = own
+  let { isPartial, awaitedPeer } = own
+  const searchInPeer: SearchInPeer = async (peer) => {
+    const found = await find(context, { ...search, peer }, asked)
+    isPartial ||= found.isPartial
+    awaitedPeer ??= found.awaitedPeer
+    const { rows } = await arranged(found.instances, search, { near: '', limit: asked.limit }, context)
+    return rows.length > 0 ? encoded(context, rows) : undefined
+  }
   const elsewhere = instances.some(healthy(search))
     ? undefined
-    : await searchElsewhere(context, search, asked)
+    : await searchElsewhere(context, search, asked, searchInPeer)
+  const isEmpty = instances.length === 0 && !elsewhere?.isHealthy && !elsewhere?.isProtected
+  if (isEmpty && awaitedPeer !== undefined) throw failure('peering.awaited', { peer: awaitedPeer })
   // Healthy instances in another datacenter take priority over protected local instances.
-  if (elsewhere && (elsewhere.isHealthy || instances.length === 0)) return { ...elsewhere, isPartial }
+  if (elsewhere && (elsewhere.isHealthy || instances.length === 0)) {
+    const hasFailedOver = elsewhere.isHealthy || elsewhere.datacenter !== context.registry.datacenter
+    return { ...elsewhere, peer: hasFailedOver ? elsewhere.peer : search.peer, isPartial }
+  }
   const { rows: found, isOrdered } = await arranged(instances, search, asked, context)
   const rows = await encoded(context, found)
-  const { datacenter } = context.registry
+  const place = { datacenter: context.registry.datacenter, peer: search.peer }
   const failovers = elsewhere?.failovers ?? 0
-  return { rows, datacenter, failovers, isOrdered, isPartial, isProtected: found.some(isProtected) }
+  return { rows, ...place, failovers, isOrdered, isPartial, isProtected: found.some(isProtected) }
 }
 
-/** All instances that a search chooses from. */
+/** All instances that a search chooses from. Without a peer they are local, even if the name is shared. */
 export function instancesOf(
   state: StateReader,
-  { service, connect }: Search,
+  { service, connect, peer }: Search,
+  isForDns = false,
 ): Query<readonly ServiceInstance[]> {
+  if (peer !== undefined) return importedInstances(state, peer, service, isForDns ? asShared : asImported)
   return connect ? connectInstances(state, service) : state.instances(service)
 }
 
 interface Matches {
   readonly instances: readonly ServiceInstance[]
   readonly isPartial: boolean
+  /** The peer that was searched, if it has yet to send the service. */
+  readonly awaitedPeer: string | undefined
 }
 
 async function find(
   { registry }: RegistryContext,
   search: Search,
-  { rights: { authorizer } }: Pick<ExecuteOptions, 'rights'>,
+  { rights: { authorizer }, isForDns }: Pick<ExecuteOptions, 'rights' | 'isForDns'>,
 ): Promise<Matches> {
-  const query = instancesOf(registry.state, search)
+  const query = instancesOf(registry.state, search, isForDns)
   await runSteps(query.prepare?.() ?? [])
   const all = query.run().value
+  const awaitedPeer = query.peering?.()?.isAwaited ? search.peer : undefined
   const shown = authorizer ? await visibleInstances.partFor(all, authorizer) : all
-  return { instances: await filterInSteps(shown, wanted(search)), isPartial: shown !== all }
+  return { instances: await filterInSteps(shown, wanted(search)), isPartial: shown !== all, awaitedPeer }
 }
 
 function encoded(

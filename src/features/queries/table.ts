@@ -4,7 +4,13 @@ import type { Query, StateReader } from '../../state/reader.ts'
 import type { RowReader } from '../../state/schema/rows.ts'
 import { table, type CommandDeclaration, type Table } from '../../state/schema/table.ts'
 import { foldCase } from '../../state/topics.ts'
-import { foreignFieldOf, preparedQuery, type PreparedQueryData, type PreparedQueryRecord } from './record.ts'
+import {
+  foreignFieldOf,
+  hasPeers,
+  preparedQuery,
+  type PreparedQueryData,
+  type PreparedQueryRecord,
+} from './record.ts'
 
 export interface SetPreparedQueryCommand {
   /** The second type is for queries with `connect`, which older servers would not apply. */
@@ -22,10 +28,16 @@ declare module '../../state/commands/command.ts' {
   }
 }
 
+function levelOf({ search }: PreparedQueryData): number {
+  if (hasPeers(search)) return gates.peering
+  return search.connect ? gates.connectQueries : 1
+}
+
 const setPreparedQuery: CommandDeclaration<SetPreparedQueryCommand> = {
   type: 'set-prepared-query',
   number: 41,
   level: 1,
+  levelFor: ({ query }) => (query ? levelOf(query) : 1),
   meter: 'prepared-query.apply',
   apply({ id, isNew, query }, state, index) {
     const rows = state.rows(preparedQueries)
@@ -59,7 +71,7 @@ export const preparedQueries: Table<PreparedQueryRecord, 'name', 'session' | 'te
   ],
   snapshotKind: 41,
   level: 1,
-  levelOf: ({ search }) => (search.connect ? gates.connectQueries : 1),
+  levelOf,
   consul: {
     type: 7,
     consequenceOf: (path, { Service }) =>

@@ -74,8 +74,13 @@ function withTexts(search: Search, edit: (text: string, fieldName: string) => st
     failover: {
       ...failover,
       datacenters: list(failover.datacenters, 'Failover.Datacenters'),
-      targets: list(failover.targets, 'Failover.Targets'),
+      targets: failover.targets?.map((target, at) =>
+        typeof target === 'string'
+          ? edit(target, `Failover.Targets[${at}]`)
+          : { peer: edit(target.peer, `Failover.Targets[${at}].Peer`) },
+      ),
     },
+    ...(search.peer !== undefined && { peer: edit(search.peer, 'Peer') }),
     ignoreCheckIds: list(search.ignoreCheckIds, 'IgnoreCheckIDs'),
     near: edit(search.near, 'Near'),
     tags: list(search.tags, 'Tags'),

@@ -18,6 +18,7 @@ export interface Check {
   'Type'?: (string);
   'Interval'?: (string);
   'Timeout'?: (string);
+  'PeerName'?: (string);
 }
 
 export interface Check__Output {
@@ -35,4 +36,5 @@ export interface Check__Output {
   'Type'?: (string);
   'Interval'?: (string);
   'Timeout'?: (string);
+  'PeerName'?: (string);
 }

@@ -10,6 +10,7 @@ export interface Node {
   'TaggedAddresses'?: ({[key: string]: string});
   'Meta'?: ({[key: string]: string});
   'RaftIndex'?: (_subscribe_Indexes | null);
+  'PeerName'?: (string);
 }
 
 export interface Node__Output {
@@ -20,4 +21,5 @@ export interface Node__Output {
   'TaggedAddresses'?: ({[key: string]: string});
   'Meta'?: ({[key: string]: string});
   'RaftIndex'?: (_subscribe_Indexes__Output);
+  'PeerName'?: (string);
 }

@@ -23,6 +23,7 @@ export interface Service {
   'RaftIndex'?: (_subscribe_Indexes | null);
   'TaggedAddresses'?: ({[key: string]: _subscribe_Endpoint});
   'SocketPath'?: (string);
+  'PeerName'?: (string);
   'Locality'?: (_subscribe_Locality | null);
   'Ports'?: (_subscribe_NamedPort)[];
 }
@@ -42,6 +43,7 @@ export interface Service__Output {
   'RaftIndex'?: (_subscribe_Indexes__Output);
   'TaggedAddresses'?: ({[key: string]: _subscribe_Endpoint__Output});
   'SocketPath'?: (string);
+  'PeerName'?: (string);
   'Locality'?: (_subscribe_Locality__Output);
   'Ports'?: (_subscribe_NamedPort__Output)[];
 }

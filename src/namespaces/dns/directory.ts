@@ -3,8 +3,15 @@ import { failure } from '../../base/failure.ts'
 import { isOfAgent } from '../../base/rules/agent-node.ts'
 import { defaultNamespace, type PortRule } from '../../base/rules/namespace.ts'
 import { stopAll, type Stop } from '../../base/stop.ts'
+import { isPeer } from '../../dns/answer/peer-place.ts'
 import type { DeclaredName } from '../../dns/declared-name.ts'
-import { pending, type Directory, type Scope } from '../../dns/directory/directory.ts'
+import {
+  pending,
+  type Directory,
+  type Node,
+  type Pending,
+  type Scope,
+} from '../../dns/directory/directory.ts'
 import type { RemoteDirectory } from '../../dns/directory/remote-directory.ts'
 import type { Query, Topic } from '../../state/index.ts'
 
@@ -23,6 +30,8 @@ type Ask<T> = (
   directory: Pick<RemoteDirectory, 'instances' | 'node' | 'declared' | 'addressOwner'>,
   namespace?: string,
 ) => Query<T>
+
+type NodeResult = { readonly node: Node } | undefined | Pending
 
 export class NamespacedDirectory implements Directory {
   readonly namespace: string | undefined
@@ -47,7 +56,7 @@ export class NamespacedDirectory implements Directory {
     const { namespace } = this
     const own = (): ReturnType<Directory['instances']> =>
       this.#query(datacenter, (directory, name) => directory.instances(service, datacenter, name))
-    if (service !== 'consul' || namespace === undefined) return own()
+    if (service !== 'consul' || namespace === undefined || isPeer(datacenter)) return own()
     // Hosts find the servers by this name, even while their default namespace is missing.
     if (!this.#isFromLabel || datacenter !== undefined)
       return this.#all.ofDefault.instances(service, datacenter)
@@ -66,7 +75,10 @@ export class NamespacedDirectory implements Directory {
    */
   node(name: string, datacenter?: string): ReturnType<Directory['node']> {
     const { namespace } = this
-    const own = this.#queryAny(datacenter, (directory, each) => directory.node(name, datacenter, each))
+    const ask: Ask<NodeResult> = (directory, each) => directory.node(name, datacenter, each)
+    // A peering belongs to one namespace. A peer of that name in `default` may be another cluster.
+    if (isPeer(datacenter)) return this.#query(datacenter, ask)
+    const own = this.#queryAny(datacenter, ask)
     if (namespace === undefined) return own
     const isMissing = datacenter === undefined && !this.#all.of(namespace)
     if (own.run().value !== undefined || (isMissing && this.#isFromLabel)) return own
@@ -125,8 +137,9 @@ export class NamespacedDirectory implements Directory {
 
   #query<T>(datacenter: string | undefined, ask: Ask<T>): Query<T> {
     const { namespace } = this
+    const isHere = datacenter === undefined || isPeer(datacenter)
     // That is SERVFAIL. NXDOMAIN would tell every program on the host that all services are gone.
-    if (namespace !== undefined && !this.#isFromLabel && datacenter === undefined && !this.#all.of(namespace))
+    if (namespace !== undefined && !this.#isFromLabel && isHere && !this.#all.of(namespace))
       throw failure('namespace.unknown', { name: namespace })
     return this.#queryAny(datacenter, ask)
   }

@@ -10,6 +10,7 @@ import type { Command, CommandResult, RegisterCommand, TableCommand } from '../c
 import type { CatalogLookup, StateReader, Topic } from '../reader.ts'
 import type { ServiceInstance, SessionRecord, Stamped } from '../records.ts'
 import type { StateHash } from '../state-hash.ts'
+import type { SharedNames } from '../shared-names.ts'
 import type { CustomStore, StoreRef } from './custom-store.ts'
 import type { RowReader, Rows } from './rows.ts'
 
@@ -46,6 +47,8 @@ export interface StateWriter extends StateView {
   store<Store extends CustomStore>(table: StoreRef<Store>): Store
   /** When the leader wrote the current log entry, in seconds since 1970. Every entry has it from format level 4. */
   readonly writtenAt: number | undefined
+  /** Reports that a name has become shared, or local again. Its readers wake, and get a higher index. */
+  sharingChanged(service: string, index: number): void
   /** The author of the log entry, if the handler has set one. */
   readonly author: Author | undefined
   readonly catalog: StateView['catalog'] &
@@ -187,6 +190,8 @@ type Declaration<Row, Unique extends string, Group extends string> = Writes<Row>
   /** Secondary indexes with any number of records for each value. A record may have several values. */
   readonly groups?: Indexes<Row, Group, string | readonly string[]>
   readonly mark?: Mark
+  /** Changes which instances `discovered` returns for some names. */
+  readonly sharedNames?: SharedNames
   /** Runs in the log entry that ends a session, whatever ends it. */
   readonly onSessionEnd?: (id: string, state: StateWriter, index: number) => void
   /**

@@ -16,7 +16,7 @@ import { Scopes } from './scopes.ts'
 import { SessionTable } from './session-table.ts'
 import { StateHash } from '../state-hash.ts'
 import type { Head } from '../snapshot/snapshot-format.ts'
-import { serviceNamesTopic } from '../topics.ts'
+import { instancesTopic, serviceNamesTopic } from '../topics.ts'
 import type { Watchers } from '../watchers.ts'
 
 type MetadataKey = SetMetadataCommand['key']
@@ -46,6 +46,8 @@ export class Tables implements StateWriter {
    * must keep their values, because clients use them for check-and-set, and later ones must be higher.
    */
   indexOffset = 0
+  /** When a name last became shared or local, which the history of instances does not show. Like it, no snapshot has this. */
+  sharingChangedAt = 0
   #formatLevel = firstLevel
 
   constructor(schema: Schema, watchers: Watchers, changes: Changes) {
@@ -124,6 +126,13 @@ export class Tables implements StateWriter {
 
   get author(): Author | undefined {
     return this.kv.versions.author
+  }
+
+  sharingChanged(service: string, index: number): void {
+    const topic = instancesTopic(service)
+    this.sharingChangedAt = index
+    this.scopes.move(topic, index)
+    if (!this.catalog.hasService(service)) this.scopes.end(topic, index)
   }
 
   sessionEnded(id: string, index: number): void {

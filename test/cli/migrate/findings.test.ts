@@ -168,10 +168,7 @@ test('what a cluster imported from a peer stays behind, and is not counted', asy
   const facts = await factsOf('1.21.4-peered', { consul: selfOf('1.21.4') })
   const findings = findingsOf(facts)
   expect(texts(findings)).toEqual(
-    expect.arrayContaining([
-      'lost: imported service: db on app-1 from stage, db on db-9 from stage',
-      'lost: field Service.Peer of prepared query (it finds nothing): staged',
-    ]),
+    expect.arrayContaining(['lost: imported service: db on app-1 from stage, db on db-9 from stage']),
   )
   expect(reportText({ address: '', facts, findings, next: '' })).toContain(
     ' 2 services, 2 checks, 2 external nodes',

@@ -17,6 +17,7 @@ import { Publisher } from '../../../src/features/cache/server/publisher.ts'
 import { meshCatalogHandlers } from '../../../src/features/mesh/catalog/server.ts'
 import * as overrideHandlers from '../../../src/features/overrides/handlers.ts'
 import { overrideRoutes } from '../../../src/features/overrides/routes.ts'
+import { peerReadHandlers } from '../../../src/features/peering/reads/handlers.ts'
 import { queryHandlers } from '../../../src/features/queries/api.ts'
 import { replyOf, type ApiHandler, type ApiReply, type ApiRequest } from '../../../src/ports/request.ts'
 import type { CheckStatus } from '../../../src/state/records.ts'
@@ -40,7 +41,8 @@ export class TestServer {
     const parts = { registry: this.registry, clock, random: seededRandom(1), log, metrics, access, routes }
     const overrides: typeof queryHandlers = (core) =>
       bindFeatureRoutes(overrideRoutes, overrideHandlers, core)
-    const features = [overrides, queryHandlers, meshCatalogHandlers, cacheHandlers]
+    const peerReads = peerReadHandlers(this.registry.namespaces)
+    const features = [overrides, queryHandlers, meshCatalogHandlers, peerReads, cacheHandlers]
     const all = { ...parts, features, addressOwnerAt: () => undefined, defaultPolicy: 'allow' } as const
     this.api = classified(createRegistryApi(all, apiConfig))
   }

@@ -43,7 +43,8 @@ export async function namespacedDns(port: string | PortRule) {
       rule: typeof port === 'string' ? openPort(port) : port,
       views: { changes, get: (name: string) => open.get(name) } as never,
       partsOf: (content) => content as never,
-      uncached: async ({ namespace: name = '' }) => replyOf(failure('namespace.unknown', { name })),
+      uncached: async ({ namespace: name = '', ...request }) =>
+        open.get(name)?.content.handler(request) ?? replyOf(failure('namespace.unknown', { name })),
     },
     { ...tools, registry: worlds.default.registry, handler: worlds.default.api },
     usualConfig,
@@ -57,6 +58,7 @@ export async function namespacedDns(port: string | PortRule) {
     { world: worlds.default, directory: source.directory, onRefusal: (name) => refused.push(name) },
   )
   return {
+    worlds,
     register,
     refused,
     stop: () => shutdown.run(),

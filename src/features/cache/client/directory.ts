@@ -56,7 +56,8 @@ export function cachedDirectory(parts: DirectoryParts): Directory {
       const held = find('service', name, datacenter)
       if (!held) return remote.instances(service, datacenter)
       const listed = valueOf<readonly ServiceInstance[]>(held, parts, [])
-      const own = listed !== pending || isCutOff(held) ? ownOf(held) : undefined
+      const mayHaveOwn = !held.entry.isShared && (listed !== pending || isCutOff(held))
+      const own = mayHaveOwn ? ownOf(held) : undefined
       if (!own) return queryOf(held, listed)
       const all = withOwnInstances(listed === pending ? [] : listed, own, name)
       // Without the other instances, "none is healthy" would be a guess.
@@ -100,7 +101,8 @@ function nodeOfInstance(
 ): { readonly node: NodeRecord } | Pending {
   let newest: NodeRecord | undefined
   for (const entry of view.entries.values()) {
-    if (entry.kind !== 'service') continue
+    // A peer's node has no name in our datacenter.
+    if (entry.kind !== 'service' || entry.isShared) continue
     const instances = valueOf<readonly ServiceInstance[]>({ view, entry }, parts, [])
     const node = instances === pending ? undefined : nodesOf(instances).get(name)
     if (node && node.modifyIndex >= (newest?.modifyIndex ?? 0)) newest = node

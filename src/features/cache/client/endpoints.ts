@@ -13,7 +13,7 @@ import { answerKey, answerRecords, readKv } from '../../../api/v1/kv.ts'
 import type { Registry } from '../../../ports/registry.ts'
 import type { ApiReply } from '../../../ports/request.ts'
 import { exactHeader, type RouteFacts } from '../../../ports/route.ts'
-import type { ListQuery, Query } from '../../../state/reader.ts'
+import type { ListQuery, PeeringStatus, Query } from '../../../state/reader.ts'
 import { foldCase } from '../../../state/topics.ts'
 import type { Kind, ReplyFrame, Subject } from '../protocol.ts'
 import { shapes } from '../rows.ts'
@@ -115,7 +115,10 @@ export function answerFrom(entry: Entry, call: Call, parts: AnswerParts): ApiRep
     value: (shown ? shapes[entry.kind].join(shown.rows) : entry.value) as never,
   }
   const key = `${entry.topic}.${content.generation}`
-  return found.answer(context, call, { key, topics: [], run: () => answer, pages: () => undefined })
+  const { peer, peerState = '' } = content.marks
+  const peering = (): PeeringStatus | undefined =>
+    peer === undefined ? undefined : { name: peer, state: peerState, isAwaited: false }
+  return found.answer(context, call, { key, topics: [], run: () => answer, pages: () => undefined, peering })
 }
 
 const neverWaiting = { untilNewer: (): Promise<void> => Promise.resolve() }

@@ -68,6 +68,11 @@ export class Entry {
     this.createdAtMs = this.usedAtMs = nowMs
   }
 
+  /** Whether the subject is a shared name. The agent's own instances of that name are then not part of it. */
+  get isShared(): boolean {
+    return this.content?.marks.peer !== undefined
+  }
+
   /** What the query of the state would return. */
   get value(): unknown {
     const content = this.content as Content

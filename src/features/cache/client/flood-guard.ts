@@ -35,6 +35,7 @@ const namesByList = new WeakMap<List, ReadonlySet<string>>()
 /** Whether the entry of `services:` or `nodes:` has this name, which must be in lower case. */
 export function isListed(entry: Entry, name: string): boolean {
   if (!entry.content) return false
+  if (entry.content.marks.sharedNames?.includes(name)) return true
   const list = entry.value as List
   let names = namesByList.get(list)
   if (!names) {

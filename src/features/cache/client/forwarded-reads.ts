@@ -4,6 +4,7 @@
  */
 import type { Call } from '../../../api/call.ts'
 import { QueryString } from '../../../api/query-string.ts'
+import { peerStateHeader } from '../../../api/reading/peers.ts'
 import { readOptions, type ReadDefaults, type ReadOptions } from '../../../api/reading/read-options.ts'
 import { tokenOf } from '../../../api/rights.ts'
 import type { Clock } from '../../../base/clock.ts'
@@ -148,7 +149,8 @@ export class ForwardedReads {
     const { reply } = last
     const { route, scope } = request
     const isHere = (scope.datacenter ?? datacenter) === datacenter && scope.peer === undefined
-    if (!route.listsInstances || !isHere || !ownNode.applies(held)) return reply
+    const isShared = peerStateHeader in reply.headers
+    if (!route.listsInstances || !isHere || isShared || !ownNode.applies(held)) return reply
     const index = indexIn(reply)
     last.sent ??= { rows: objectsIn(reply.body.toString()), index, generation: 0 }
     const shown = ownNode.shownReply(held, request, last.sent)

@@ -115,8 +115,8 @@ export class CachedReads {
     const { call, options } = asked
     const { isCached } = scope
     if (!isCached && options.mode !== 'stale') return forward(request)
-    const isHere = elsewhere(request, datacenter) === undefined && scope.peer === undefined
-    const subject = isHere ? subjectOf(call) : undefined
+    const isHere = elsewhere(request, datacenter) === undefined
+    const subject = isHere && scope.peer === undefined ? subjectOf(call) : undefined
     if (!subject) {
       const { writtenAtMs } = route.isDiscovery ? this.#catalogWrites : this.#writes
       // Without the last result, an Envoy that restarts while no server answers would not open the ports of its

@@ -89,8 +89,9 @@ export class Feed {
     if (fingerprints.reduce((sum, { bytes }) => sum + bytes, 0) > bytesMax) {
       return this.#replace(refusedContent('too-large'))
     }
-    const { frame, ...flags } = marks
-    const start = frame ? fingerprintOf(frame, (same) => same).hash : 0
+    const { frame, sharedNames, ...flags } = marks
+    const longMark = frame ?? sharedNames
+    const start = longMark ? fingerprintOf(longMark, (same) => same).hash : 0
     const digest = fingerprints.reduce((sum, { hash }) => addHashes(sum, hash), start)
     const version = [index, digest.toString(36), ...Object.entries(flags).flat()].join('.')
     return this.#replace({ header: { version, index, applied, marks }, rows, fingerprints }, edits)

@@ -17,6 +17,7 @@ import { areModesOn } from '../../mesh/entries/gateway-modes.ts'
 import { entriesOf } from '../../mesh/entries/table.ts'
 import { wildcard, type DefaultPolicy } from '../../mesh/intentions/intention.ts'
 import { findByNames } from '../../mesh/intentions/sources.ts'
+import { withoutPeers } from '../../queries/record.ts'
 import { preparedQueryFor } from '../../queries/table.ts'
 import { rendered } from '../../queries/template.ts'
 import type { Call, Decision, Evidence } from './answer.ts'
@@ -121,7 +122,7 @@ class Routing {
     const query =
       datacenter === own && rights.allows('query', 'read', name) && preparedQueryFor(state, name).run().value
     if (!query) return []
-    const { service, failover } = rendered(query, name).search
+    const { service, failover } = withoutPeers(rendered(query, name).search)
     const hasFailover = failover.nearestN > 0 || failover.datacenters?.length || failover.targets?.length
     return [{ service, datacenter, isFailover: false, need: hasFailover ? 'replaceable' : 'needed' }]
   }

@@ -88,7 +88,7 @@ function merging(usual: Handler, merged: Handler): readonly [Handler, Handler] {
   return [usual, either]
 }
 
-const instancesOf = (state: StateReader, service: string): Query<Instances> => state.instances(service)
+const instancesOf = (state: StateReader, service: string): Query<Instances> => state.discovered(service)
 
 const readMergedNode: Handler = (context, call) => {
   const { state } = context.registry

@@ -22,7 +22,7 @@ function merged<T>(state: StateReader, query: Query<T>, apply: (value: T, merge:
     useDefaults(state, use)
     return () => apply(value(), merge)
   })
-  return Object.assign(derived, { prepare: () => query.prepare?.() })
+  return Object.assign(derived, { prepare: () => query.prepare?.(), peering: () => query.peering?.() })
 }
 
 export function mergedInstances(

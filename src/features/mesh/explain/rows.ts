@@ -1,7 +1,7 @@
 /** Reads instances from the responses of an agent. */
 import { realStatus } from '../../../base/rules/protected-status.ts'
 import { proxyKind, serviceProxy } from '../../../records/proxy.ts'
-import { healthOf } from '../watch/endpoints.ts'
+import { healthOf, isImported } from '../watch/endpoints.ts'
 import type { Instance } from './facts.ts'
 import { decodeReport, mayHaveStray } from '../xds/status/host-report.ts'
 
@@ -68,7 +68,7 @@ function instanceOf(row: Omit<RowJson, 'Node'>, node: string, isLocal: boolean):
 }
 
 export function instancesOf(json: unknown, { node, local, reportOf, datacenter }: RowContext): Instance[] {
-  const rows = (json as readonly RowJson[] | null) ?? []
+  const rows = ((json as readonly RowJson[] | null) ?? []).filter((row) => !isImported(row))
   const byId = Map.groupBy(rows, ({ Service }) => Service.ID)
   return rows.map((row) => {
     const { Node, Service } = row

@@ -19,6 +19,7 @@ export interface HealthRow {
   }
   readonly Service: {
     readonly ID: string
+    readonly PeerName?: string
     readonly Address: string
     readonly Port: number
     readonly TaggedAddresses?: { readonly wan?: { readonly Address: string; readonly Port: number } } | null
@@ -27,6 +28,13 @@ export interface HealthRow {
   readonly Checks: readonly { readonly Status: string; readonly Output?: string }[] | null
   readonly Protected?: boolean
 }
+
+/** Whether a shared name has given this row. Its instance belongs to another mesh, or to none. */
+export const isImported = ({
+  Service,
+}: {
+  readonly Service: Pick<HealthRow['Service'], 'ID' | 'PeerName'>
+}): boolean => !!Service.PeerName
 
 export interface EndpointRules {
   /** Undefined for the rows of a prepared query, which has already evaluated their checks. */

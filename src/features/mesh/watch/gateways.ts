@@ -199,7 +199,7 @@ function readSubsets(
   const unknownSubsets: string[] = []
   for (const [name, subset] of subsets) {
     const selection = { service: link.service, datacenter, subset }
-    const query = endpointsQuery(selection, { datacenter, instances: 'service' })
+    const query = endpointsQuery(selection, { datacenter, instances: 'service', skipsImports: true })
     const answer = reading.instances(link.service, query)
     const known = reading.endpoints(answer)
     if (known) endpoints.set(name, known.value)

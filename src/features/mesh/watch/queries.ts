@@ -10,7 +10,7 @@ import type { Origin } from '../chain/gateway-modes.ts'
 import { entryFromJson, type EntryKind, type EntryOf } from '../entries/entry.ts'
 import { defaultPolicyHeader, matchPath, readMatches, wildcard } from '../intentions/intention.ts'
 import { querySni, serviceUri } from '../names.ts'
-import { endpointsOf, type HealthRow } from './endpoints.ts'
+import { endpointsOf, isImported, type HealthRow } from './endpoints.ts'
 import type { Query } from './answers.ts'
 import type { Endpoint, Intentions, Registration, TargetState, UpstreamState } from './proxy-state.ts'
 
@@ -127,6 +127,8 @@ export interface DiscoveryContext extends Origin {
   readonly instances: 'connect' | 'service'
   /** The caller sends no SNI in its handshake, so it cannot pass a mesh gateway. */
   readonly sendsNoSni?: true
+  /** A terminating gateway would otherwise carry calls to a peer under the identity of a local service. */
+  readonly skipsImports?: true
 }
 
 type Selection = Pick<ChainTarget, 'service' | 'datacenter' | 'subset'>
@@ -142,9 +144,13 @@ export function endpointsQuery(
   return {
     subject: `the instances of ${quoted(service)} in ${datacenter}`,
     target: `/v1/health/${discovery.instances}/${escaped(service)}?stale${query}`,
-    variant: String(onlyPassing),
+    variant: discovery.skipsImports ? `${onlyPassing} local` : String(onlyPassing),
     mayMissToken: isRemote,
-    decode: (reply) => endpointsOf(decodeJson(reply) as HealthRow[] | null, { onlyPassing, isRemote }),
+    decode(reply) {
+      const rows = (decodeJson(reply) as HealthRow[] | null) ?? []
+      const wanted = discovery.skipsImports ? rows.filter((row) => !isImported(row)) : rows
+      return endpointsOf(wanted, { onlyPassing, isRemote })
+    },
   }
 }
 

@@ -24,7 +24,13 @@ export function imported(name: string, number: number, options: Options = {}): I
     peer,
     datacenter: 'far',
     node: record(nodeFields).fromJson({ Node: node, Address, ...Node }),
-    service: record(serviceFields).fromJson({ ID: `${name}-${number}`, Service: name, Port: 80, ...Service }),
+    service: record(serviceFields).fromJson({
+      ID: `${name}-${number}`,
+      Service: name,
+      Port: 80,
+      Weights: { Passing: 1, Warning: 1 },
+      ...Service,
+    }),
     status,
   }
 }

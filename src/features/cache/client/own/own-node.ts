@@ -170,7 +170,7 @@ export class OwnNode {
     ))
   }
 
-  #rowsOf({ kind, subject, content }: Entry, view: View, own: Own): readonly unknown[] {
+  #rowsOf({ kind, subject, content, isShared }: Entry, view: View, own: Own): readonly unknown[] {
     const { rows } = content as Content
     const name = nameOf(subject)
     const isOwn = name === foldCase(own.host.record.name)
@@ -178,7 +178,7 @@ export class OwnNode {
       withOwnChecks(rows as readonly CheckRecord[], own, isListed)
     switch (kind) {
       case 'service':
-        return withOwnInstances(rows as readonly ServiceInstance[], own, name)
+        return isShared ? rows : withOwnInstances(rows as readonly ServiceInstance[], own, name)
       case 'service-checks':
         return checks(({ serviceName }) => foldCase(serviceName) === name)
       case 'node-checks':
@@ -202,7 +202,7 @@ export class OwnNode {
 
   #changedInstances(view: View, service: string): readonly ServiceInstance[] | undefined {
     const entry = view.entries.get(`service:${foldCase(service)}`)
-    const isUsable = entry && view.statusOf(entry) === 'usable'
+    const isUsable = entry && !entry.isShared && view.statusOf(entry) === 'usable'
     return isUsable
       ? (this.shown({ view, entry })?.rows as readonly ServiceInstance[] | undefined)
       : undefined

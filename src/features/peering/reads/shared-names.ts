@@ -1,0 +1,32 @@
+/** How the tables of peering answer shared names in place of the catalog. Pure. */
+import type { RecordChange, StateWriter } from '../../../state/schema/table.ts'
+import type { SharedNames } from '../../../state/shared-names.ts'
+import { foldCase } from '../../../state/topics.ts'
+import { peeringTable, type Peering } from '../state/peerings.ts'
+import { asShared } from './instances.ts'
+import { importedInstances } from './queries.ts'
+
+/** Neither the state of the peering nor anybody's health plays a part: dev must never fall back to another environment. */
+export const sharedNames: SharedNames = {
+  peerOf(state, service) {
+    const rows = state.table(peeringTable).rows()
+    return rows.size === 0 ? undefined : rows.where('shared', foldCase(service))[0]?.name
+  },
+  instances: (state, peer, service) => importedInstances(state, peer, service, asShared),
+  all: (state) =>
+    state.table(peeringTable).select('shared names', (rows) =>
+      rows
+        .all()
+        .flatMap((each) => each.sharedNames)
+        .toSorted(),
+    ),
+}
+
+/**
+ * Without this, a name that becomes local again would return to the catalog's older index, and clients would keep the
+ * peer's instances. A query that waits for a local name would not notice that it has become shared either.
+ */
+export function reportSharing({ before, after, index }: RecordChange<Peering>, state: StateWriter): void {
+  const changed = new Set(before?.sharedNames).symmetricDifference(new Set(after?.sharedNames))
+  for (const name of changed) state.sharingChanged(name, index)
+}
