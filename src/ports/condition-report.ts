@@ -24,7 +24,7 @@ const bodyBytesMax = conditionsMax * (6 * messageLengthMax + 100)
 /** Each of a datacenter's 256 peerings can have four conditions. */
 const peersMax = 4 * 256
 /** Peers get room of their own, because a datacenter with peerings has no server of 0.9.0. */
-const withPeersBytesMax = bodyBytesMax + peersMax * (6 * partLengthMax + 200)
+const withPeersBytesMax = bodyBytesMax + peersMax * (6 * messageLengthMax + 200)
 
 /** Leaves out codes of later releases, and keeps those that need action if there are too many. */
 function withinLimits(conditions: readonly Condition[]): Condition[] {
@@ -74,7 +74,7 @@ function validPeers(condition: Condition): readonly PeerPart[] {
   return (Array.isArray(given) ? given.filter(isPeerPart) : []).map(({ peer, namespace, message }) => ({
     peer,
     ...(namespace && { namespace }),
-    ...detailsOf({ message }, partLengthMax),
+    ...detailsOf({ message }, messageLengthMax),
   }))
 }
 

@@ -3,7 +3,7 @@ import { counted } from '../../base/counted.ts'
 import { defaultNamespace } from '../../base/rules/namespace.ts'
 import { printable } from '../../base/syntax/printable.ts'
 import { causeOf, isCondition, isOfNode, isReturn, isWhole, serviceOf, wholeChecks } from './records.ts'
-import { namespaceOf, originOf, qualified, serviceKey, withoutNamespace } from './records.ts'
+import { isOfPeer, namespaceOf, originOf, qualified, serviceKey, withoutNamespace } from './records.ts'
 import type { Change, Facts, Outgoing } from './records.ts'
 
 /** How much room a text has. */
@@ -208,6 +208,8 @@ interface Line {
   readonly head: string
   readonly output: string
   readonly notes: string
+  /** The output gets twice the room. That of a peering ends with the remedy, after a long cause. */
+  readonly isLong?: boolean
 }
 
 function nodeLines(changes: readonly Change[]): Line[] {
@@ -231,6 +233,7 @@ const conditionLine = (change: Change): Line => ({
   head: predicateOf(change),
   output: change.output,
   notes: '',
+  isLong: isOfPeer(change),
 })
 
 function serviceLine(service: ServiceChanges, isBack: boolean): Line {
@@ -253,9 +256,11 @@ function serviceLine(service: ServiceChanges, isBack: boolean): Line {
   return { name, head: (start + what).trimEnd(), output: first.output, notes }
 }
 
-function written({ head, output, notes }: Line, detailLength: number): string {
+function written({ head, output, notes, isLong }: Line, detailLength: number): string {
   const detail = (label: string, text: string): string =>
-    text.trim() === '' || detailLength === 0 ? '' : label + oneLine(text, detailLength)
+    text.trim() === '' || detailLength === 0
+      ? ''
+      : label + oneLine(text, isLong ? 2 * detailLength : detailLength)
   return (
     oneLine(head.replace(/;$/, '')) +
     detail(head.endsWith(';') ? '; ' : ': ', output) +

@@ -110,6 +110,15 @@ test('each namespace and peer has an alert and a recovery of its own', async () 
   }
 })
 
+test('the text keeps the remedy at the end of a long error', async () => {
+  const world = new World(pager)
+  const peers = reported([{ ...down('east'), message: `${'cause '.repeat(70)}remedy` }])[0]?.peers ?? []
+  world.conditions = [
+    { code, severity: 'action', nodes: [{ node: 's1', isServer: true, message: '', peers }] },
+  ]
+  expect((await pages(world))[0]?.['Text']).toContain('cause remedy')
+})
+
 test('an election neither resolves an alert nor repeats it', async () => {
   const world = new World({ ...pager, for: '0s', recovery_for: '0s' })
   raise(world, ['east'])
