@@ -73,6 +73,7 @@ const map: Readonly<Record<string, readonly string[]>> = {
     'src/access/',
     'src/agent/discovery/',
     'src/api/client/',
+    'src/api/filter/',
     'src/archive/',
     'src/boot/start.ts',
     'src/boot/identity.ts',

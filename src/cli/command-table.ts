@@ -4,6 +4,7 @@ import { kvCommands } from './commands/kv-table.ts'
 import { meshCommands } from './commands/mesh-table.ts'
 import { namespaceCommands } from './commands/namespace/table.ts'
 import { operatorCommands } from './commands/operator-table.ts'
+import { peeringCommands, sharingCommands } from './commands/peering/table.ts'
 import { snapshotCommands } from './commands/snapshot-table.ts'
 
 export interface Entry {
@@ -117,6 +118,8 @@ export const commandTable: Readonly<Record<string, Entry>> = {
     purpose: 'Change weights, tags or metadata of instances on any host',
     load: async () => (await import('./commands/override.ts')).servicesOverride,
   },
+  ...sharingCommands,
+  ...peeringCommands,
   'notifications list': {
     purpose: 'List the watches that send notifications, with their problems',
     load: async () => (await import('./commands/notifications.ts')).notificationsList,

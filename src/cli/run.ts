@@ -93,7 +93,6 @@ function groupLength(argv: readonly string[], names: readonly string[]): number 
 const absent: Readonly<Record<string, string>> = {
   'connect redirect-traffic':
     'transparent proxies; list the upstreams of each sidecar, and call them at their local ports',
-  peering: 'cluster peering',
   resource: "Consul's resource API",
   troubleshoot: "it; 'connect explain' tells why a call in the mesh fails",
   ...Object.fromEntries(['license', 'partition'].map((name) => [name, 'the features of Consul Enterprise'])),

@@ -4,7 +4,7 @@ import { realStatus } from '../base/rules/protected-status.ts'
 /** A row of `GET /v1/health/service`. */
 export interface InstanceJson {
   readonly Node?: { readonly Node: string; readonly Address: string }
-  readonly Service?: { readonly Address: string }
+  readonly Service?: { readonly Address: string; readonly PeerName?: string }
   readonly Protected?: boolean
   readonly Checks: readonly {
     readonly Status: string

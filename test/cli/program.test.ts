@@ -88,9 +88,9 @@ test.each(names)('help for %s fits a terminal and shows how to call it', async (
 test.each([
   ['', 127, /^Usage: proconsul <command>/],
   [
-    'peering list',
+    'resource list',
     127,
-    /^There is no command 'peering', because Proconsul does not have cluster peering\.\n/,
+    /^There is no command 'resource', because Proconsul does not have Consul's resource API\.\n/,
   ],
   ['membres', 127, /^Unknown command 'membres'; did you mean 'members'\?\n\nUsage: proconsul <command>/],
   ['kv', 1, /^Usage: proconsul kv <command>.*\n\n {4}kv get /],

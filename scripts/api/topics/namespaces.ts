@@ -72,7 +72,10 @@ export const namespaces: Topic = {
     }),
     operation('deleteNamespace', 'DELETE /v1/namespace/{name}', 'Delete a namespace', {
       details: 'It succeeds if there is none. `default` cannot be deleted.',
-      parameters: { ...parameters, 'force?': flag('Also deletes its instances, keys and sessions.') },
+      parameters: {
+        ...parameters,
+        'force?': flag('Also deletes its instances, keys, sessions and peerings.'),
+      },
       replies: { 409: 'It is marked as production, or it is not empty and `force` is not set.' },
       examples: [{ target: '/v1/namespace/dev' }],
     }),

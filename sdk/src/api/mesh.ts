@@ -1,4 +1,4 @@
-/** The service mesh, its config entries, and the peerings of Consul. */
+/** The service mesh, its config entries, and peerings. */
 import type { CertificateRoots, MeshRecord } from '../records/cluster.ts'
 import type {
   CaConfiguration,
@@ -10,6 +10,13 @@ import type {
   IntentionRule,
   StoredEntry,
 } from '../records/mesh.ts'
+import type {
+  EstablishPeeringRequest,
+  ExportedService,
+  Peering,
+  PeeringLists,
+  PeeringTokenRequest,
+} from '../records/peering.ts'
 import { path } from '../transport/query.ts'
 import { Endpoints } from './endpoints.ts'
 import type { ReadOptions, RequestOptions } from './options.ts'
@@ -199,14 +206,14 @@ export class ConfigEntries extends Endpoints {
   }
 }
 
-/** Proconsul has no peering: it lists none, and refuses to create one. */
+/** Links that share chosen services with another cluster or namespace. */
 export class Peerings extends Endpoints {
-  list(options?: ReadOptions): Read<readonly MeshRecord[]> {
+  list(options?: ReadOptions): Read<readonly Peering[]> {
     return this.read(path`/v1/peerings`, options)
   }
 
   /** Undefined if there is no such peering. */
-  get(name: string, options?: ReadOptions): Read<MeshRecord | undefined> {
+  get(name: string, options?: ReadOptions): Read<Peering | undefined> {
     return this.read(path`/v1/peering/${name}`, options, { absent: { data: undefined } })
   }
 
@@ -214,24 +221,24 @@ export class Peerings extends Endpoints {
     return this.write('DELETE', path`/v1/peering/${name}`, { options })
   }
 
+  /** Cancels earlier tokens for that peer. */
   generateToken(
-    peering: MeshRecord & { readonly PeerName: string },
+    peering: PeeringTokenRequest,
     options?: RequestOptions,
   ): Promise<{ readonly PeeringToken: string }> {
     return this.write('POST', path`/v1/peering/token`, { options, body: peering })
   }
 
-  establish(
-    peering: MeshRecord & { readonly PeerName: string; readonly PeeringToken: string },
-    options?: RequestOptions,
-  ): Promise<void> {
+  establish(peering: EstablishPeeringRequest, options?: RequestOptions): Promise<void> {
     return this.write('POST', path`/v1/peering/establish`, { options, body: peering })
   }
 
-  exportedServices(options?: ReadOptions): Read<readonly MeshRecord[]> {
+  /** What the entry `exported-services` selects. */
+  exportedServices(options?: ReadOptions): Read<readonly ExportedService[]> {
     return this.read(path`/v1/exported-services`, options)
   }
 
+  /** Fails while a peering exists. Its `StreamStatus.ImportedServices` has the names. */
   importedServices(options?: ReadOptions): Read<readonly MeshRecord[]> {
     return this.read(path`/v1/imported-services`, options)
   }

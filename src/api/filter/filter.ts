@@ -49,7 +49,10 @@ const tooCostly = {
  * `limits.too-costly`.
  */
 export function filterOf(query: QueryString, fields: Fields): Filter {
-  const expression = query.empty ? undefined : query.first('filter')
+  return filterFrom(query.empty ? undefined : query.first('filter'), fields)
+}
+
+export function filterFrom(expression: string | undefined, fields: Fields): Filter {
   if (!expression) return none
   return withBudget(
     expression.length > cachedLengthMax ? compileFilter(expression, fields) : cached(expression, fields),

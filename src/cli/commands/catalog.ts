@@ -1,5 +1,6 @@
 import type { CatalogService, Node, Service } from '../../../sdk/src/index.ts'
 import { compareKeys } from '../../base/order.ts'
+import { printable } from '../../base/syntax/printable.ts'
 import { clusterFlags, type AgentApi } from '../agent-api.ts'
 import { columns } from '../columns.ts'
 import { agentCommand } from '../command.ts'
@@ -94,19 +95,22 @@ export const catalogServices = agentCommand({
   examples: [
     ['All services, with their tags', '-tags'],
     ['Services on one node', '-node=web-1'],
+    ['Services that the peer prod exports to us', '-peer=prod'],
   ],
   flags: {
     tags: { kind: 'boolean', help: 'Print the tags of each service' },
     node: { kind: 'text', value: 'NODE', help: 'Only services on this node, by name or ID' },
+    peer: { kind: 'text', value: 'NAME', help: 'List the imports from this peer instead' },
     'node-meta': nodeMeta,
     ...clusterFlags,
   },
   errorPrefix: 'Error listing services',
   async run({ flags, args, api, cli }) {
     expectNone(args)
-    const query = { 'node-meta': metaQuery(flags['node-meta']) }
+    const peer = flags.peer || undefined
+    const query = { 'node-meta': metaQuery(flags['node-meta']), peer }
     const services = flags.node
-      ? await servicesOf(api, flags.node)
+      ? await servicesOf(api, flags.node, peer)
       : await api.get<Record<string, string[]>>('/v1/catalog/services', query)
     const rows = Object.entries(services).sort(compareKeys)
     if (rows.length === 0) cli.printError('No services match the given query - try expanding your search.')
@@ -117,7 +121,7 @@ export const catalogServices = agentCommand({
           6,
         ),
       )
-    else cli.print(rows.map(([name]) => `${name}\n`).join(''))
+    else cli.print(rows.map(([name]) => `${printable(name)}\n`).join(''))
   },
 })
 
@@ -125,9 +129,14 @@ interface NodeServices {
   readonly Services: Readonly<Record<string, Service>>
 }
 
-async function servicesOf(api: AgentApi, node: string): Promise<Record<string, string[]>> {
-  const answer = await api.get<NodeServices | null>(`/v1/catalog/node/${encodeURIComponent(node)}`)
-  const services: Record<string, string[]> = {}
+async function servicesOf(
+  api: AgentApi,
+  node: string,
+  peer: string | undefined,
+): Promise<Record<string, string[]>> {
+  const answer = await api.get<NodeServices | null>(`/v1/catalog/node/${encodeURIComponent(node)}`, { peer })
+  // A peer may call a service `constructor`.
+  const services: Record<string, string[]> = Object.create(null)
   for (const { Service, Tags } of Object.values(answer?.Services ?? {})) {
     services[Service] = [...new Set([...(services[Service] ?? []), ...(Tags ?? [])])]
   }

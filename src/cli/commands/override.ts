@@ -93,11 +93,18 @@ function changeOf(flags: Flags): object | undefined {
 }
 
 type Target = Pick<CatalogService, 'Node' | 'ServiceID'>
+type Listed = Target & { readonly PeerName?: string }
 
 async function targetsOf(api: AgentApi, flags: Flags): Promise<readonly Target[]> {
   const { node, id = '', name, 'with-tag': tag } = flags
   if (!name) return [{ Node: node ?? '', ServiceID: id }]
-  const all = await api.get<readonly Target[]>(`/v1/catalog/service/${encodeURIComponent(name)}`, { tag })
+  const all = await api.get<readonly Listed[]>(`/v1/catalog/service/${encodeURIComponent(name)}`, { tag })
+  // The override would be stored for a local node that has the name of the peer's.
+  const peer = all.find(({ PeerName }) => PeerName)?.PeerName
+  if (peer)
+    throw new CliError(
+      `${name} is a shared name; override its instances where they are registered, in ${peer}`,
+    )
   const found = all.filter(
     ({ Node, ServiceID }) =>
       (node === undefined || Node.toLowerCase() === node.toLowerCase()) &&

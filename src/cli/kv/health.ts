@@ -31,7 +31,14 @@ export async function instancesOf(service: string, send: Sender): Promise<Instan
     throw refusal(
       `ACLs hide instances of ${service}; -verify needs service:read and node:read for all of them`,
     )
-  return rowsOf<InstanceJson>(reply)
+  const instances = rowsOf<InstanceJson>(reply)
+  // A peer's instances read other keys, so they would stay healthy whatever the change breaks.
+  const peer = instances.find(({ Service }) => Service?.PeerName)?.Service?.PeerName
+  if (peer)
+    throw refusal(
+      `${service} is a shared name, whose instances are in ${peer}; name a service that reads these keys`,
+    )
+  return instances
 }
 
 const withoutRetries =

@@ -137,6 +137,7 @@ test('a signal leaves the change in place, and repeats the undo', async () => {
 test.each<[string, string, ApiReply?]>([
   ['has no healthy instance', verify, jsonReply([instance('critical')])],
   ['has no health checks', verify, jsonReply([{ Checks: [{ ServiceID: '', Status: 'passing' }] }])],
+  ['is a shared name', verify, jsonReply([{ ...instance('passing'), Service: { PeerName: 'prod' } }])],
   ['ACLs hide instances', verify, filtered],
   ['fewer than 3', `${verify}:3`],
   ['MIN is at least 1', `${verify}:0`],

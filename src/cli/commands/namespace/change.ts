@@ -62,7 +62,10 @@ export const remove = agentCommand({
     ['Delete an empty one', 'dev'],
     ['Delete one with all its data', '-force dev'],
   ],
-  flags: { force: { kind: 'boolean', help: 'Also delete its instances, keys and sessions' }, datacenter },
+  flags: {
+    force: { kind: 'boolean', help: 'Also delete its instances, keys, sessions and peerings' },
+    datacenter,
+  },
   errorPrefix: 'Error deleting namespace',
   async run({ flags: { force }, args, api, cli }) {
     const name = onlyArgument(args, 'NAME')

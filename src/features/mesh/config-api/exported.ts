@@ -1,18 +1,22 @@
 /** `/v1/exported-services`: the entry `exported-services` by service, with `*` resolved. */
 import type { Call } from '../../../api/call.ts'
-import { read, type RegistryContext } from '../../../api/reading/registry-context.ts'
+import { read } from '../../../api/reading/registry-context.ts'
 import { visibleToAll } from '../../../api/reading/visibility.ts'
 import { encodeJson } from '../../../consul-json/encode.ts'
 import type { ApiReply } from '../../../ports/request.ts'
 import type { Query, StateReader } from '../../../state/reader.ts'
+import type { MeshContext } from '../entries/primary.ts'
 import { entryQuery } from '../entries/table.ts'
+import { primaryDatacenterHeader } from './routes.ts'
 
 interface Exported {
   readonly Service: string
   readonly Consumers: { readonly Peers: readonly string[] }
 }
 
-export function listExported(context: RegistryContext, call: Call): Promise<ApiReply> {
+export function listExported(context: MeshContext, call: Call): Promise<ApiReply> {
+  const { primaryDatacenter, registry } = context
+  const isPrimary = primaryDatacenter === registry.datacenter
   return read<readonly Exported[]>(context, call, {
     query: exportedQuery(context.registry.state),
     form: '',
@@ -20,6 +24,7 @@ export function listExported(context: RegistryContext, call: Call): Promise<ApiR
     // Release 0.3.0 gave everyone the empty list.
     permission: ({ value }) =>
       value.length > 0 ? { resource: 'mesh', access: 'read', name: '' } : undefined,
+    headers: () => (isPrimary ? {} : { [primaryDatacenterHeader]: primaryDatacenter }),
     encode: encodeJson,
   })
 }

@@ -6,6 +6,8 @@ import type { MeshContext } from '../entries/primary.ts'
 
 export const changesPath = '/v1/internal/config-changes'
 export const consentPath = '/v1/config-accept-primary'
+/** On `/v1/exported-services` in a secondary datacenter, where the entry exports nothing. */
+export const primaryDatacenterHeader = 'X-Proconsul-Primary-Datacenter'
 
 const { get, put, del, stamped } = featureRoutes<typeof handlers, MeshContext>()
 

@@ -1,0 +1,96 @@
+/**
+ * `services share`. It stores nothing of its own: each step looks at what is there, so running the command
+ * again finishes an interrupted run.
+ */
+import { clusterFlags, type AgentApi } from '../../agent-api.ts'
+import { CliError } from '../../cli-error.ts'
+import { agentCommand } from '../../command.ts'
+import type { CliEnvironment } from '../../environment.ts'
+import { required } from './flags.ts'
+import { printExports, warnOfOlderAgents } from './notices.ts'
+import {
+  connect,
+  expectOwnPair,
+  expectPairable,
+  isConnected,
+  readPair,
+  type Half,
+  type Pair,
+} from './pair.ts'
+import { addToList, deletePeering, findPeering, hasName, removeFromList } from './requests.ts'
+import { instancesOf, untilResolved } from './resolving.ts'
+
+export const share = agentCommand({
+  purpose: 'Makes a service of one namespace resolve under its plain name in another. It can be repeated.',
+  usage: '-name=NAME -from=NAMESPACE -to=NAMESPACE [flags]',
+  examples: [
+    ['Let dev use the one Vault', '-name=vault -from=default -to=dev'],
+    ['End that', '-name=vault -from=default -to=dev -remove'],
+  ],
+  flags: {
+    name: { kind: 'text', value: 'NAME', help: 'Name of the service; required' },
+    from: { kind: 'text', value: 'NAMESPACE', help: 'Where it is registered; required' },
+    to: { kind: 'text', value: 'NAMESPACE', help: 'Where it should resolve too; required' },
+    remove: { kind: 'boolean', help: 'Stop sharing it, and delete the peerings once they are unused' },
+    datacenter: clusterFlags.datacenter,
+  },
+  errorPrefix: 'Error sharing the service',
+  async run({ flags, api, cli }) {
+    const service = required('name', flags.name)
+    const [from, to] = [required('from', flags.from), required('to', flags.to)]
+    if (hasName(['*', 'consul'], service))
+      throw new CliError(`${service} cannot be a shared name; name one of your own services`)
+    await expectPairable(api, from, to)
+    const pair = await readPair(api, from, to)
+    expectOwnPair(pair)
+    await (flags.remove ? stopSharing : startSharing)(cli, pair, service)
+  },
+})
+
+async function startSharing(cli: CliEnvironment, pair: Pair, service: string): Promise<void> {
+  const { source, target } = pair
+  await expectFreeName(target, service)
+  const needsLink = !isConnected(pair)
+  if (needsLink) await connect(pair)
+  await addToList(source.api, source.peer, 'Exports', service)
+  await addToList(target.api, target.peer, 'SharedNames', service)
+  if (needsLink) for (const { api, peer } of [source, target]) await printExports(api, cli, peer)
+  await warnOfOlderAgents(source.api, cli)
+  await untilResolved(pair, service)
+  cli.print(`${service} of ${source.namespace} now resolves in ${target.namespace}\n`)
+}
+
+/** The servers would refuse the name too, but only in the last step, with the service already exported. */
+async function expectFreeName({ namespace, api, found, others }: Half, service: string): Promise<void> {
+  if (hasName(found?.SharedNames, service)) return
+  const owner = others.find(({ SharedNames }) => hasName(SharedNames, service))
+  if (owner)
+    throw new CliError(
+      `${service} in ${namespace} is already answered by the peer ${owner.Name}; first run 'peering use -namespace=${namespace} -name=${owner.Name} -service=${service} -remove'`,
+    )
+  if ((await instancesOf(api, service)).length > 0)
+    throw new CliError(
+      `${service} has instances of its own in ${namespace}, which a shared name would hide; deregister them first`,
+    )
+}
+
+async function stopSharing(cli: CliEnvironment, { source, target }: Pair, service: string): Promise<void> {
+  const wasShared = target.found && (await removeFromList(target.api, target.peer, 'SharedNames', service))
+  const wasExported = source.found && (await removeFromList(source.api, source.peer, 'Exports', service))
+  const outcome = wasShared || wasExported ? 'is no longer' : 'was not'
+  cli.print(`${service} of ${source.namespace} ${outcome} shared with ${target.namespace}\n`)
+  const existing = [target, source].filter(({ found }) => found)
+  for (const { api, peer } of existing) if (await isInUse(api, peer)) return
+  for (const { api, peer, namespace } of existing) {
+    await deletePeering(api, peer)
+    cli.print(`Deleted the unused peering ${peer} in ${namespace}\n`)
+  }
+}
+
+/** `ExportedServices` includes what the entry `exported-services` names. */
+async function isInUse(api: AgentApi, peer: string): Promise<boolean> {
+  const found = await findPeering(api, peer)
+  return [found?.SharedNames, found?.Exports, found?.StreamStatus.ExportedServices].some(
+    (names) => names && names.length > 0,
+  )
+}

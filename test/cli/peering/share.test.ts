@@ -1,0 +1,145 @@
+/** `services share`: its steps, its refusals, and runs that are interrupted. */
+import { performance } from 'node:perf_hooks'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { aPeering, FakePeerings } from './fake-peerings.ts'
+
+const share = 'services share -name=vault -from=default -to=dev'
+const steps = [
+  'POST default peering/token',
+  'POST dev peering/establish',
+  'PUT default peering/ns-dev',
+  'PUT dev peering/ns-default',
+]
+
+async function world(peerings: Record<string, object> = {}): Promise<FakePeerings> {
+  const fake = await FakePeerings.start()
+  fake.instances.set('default/vault', 'warning')
+  for (const [key, more] of Object.entries(peerings))
+    fake.peerings.set(key, aPeering(key.split('/')[1] ?? '', more))
+  return fake
+}
+
+const shared = {
+  'default/ns-dev': { State: 'ACTIVE', Exports: ['vault'], SharedNames: [] },
+  'dev/ns-default': { State: 'ACTIVE', Exports: [], SharedNames: ['vault'] },
+}
+
+test('it peers, exports and then shares the name, and a second run writes nothing', async () => {
+  const fake = await world()
+  for (const _ of ['first', 'second']) {
+    expect(await fake.run(share)).toMatchObject({ code: 0, stdout: 'vault of default now resolves in dev\n' })
+    expect(fake.writes).toEqual(steps)
+  }
+  expect(Object.fromEntries(fake.peerings)).toMatchObject(shared)
+})
+
+test.each([1, 2, 3, 4])('a run that ends after write %i is finished by the next', async (writes) => {
+  const fake = await world()
+  fake.writesLeft = writes
+  expect((await fake.run(share)).code).toBe(1)
+  fake.writesLeft = Infinity
+  expect((await fake.run(share)).code).toBe(0)
+  expect(Object.fromEntries(fake.peerings)).toMatchObject(shared)
+})
+
+test.each([1, 2, 3, 4])('a run that ends after write %i is undone by -remove', async (writes) => {
+  const fake = await world()
+  fake.writesLeft = writes
+  await fake.run(share)
+  fake.writesLeft = Infinity
+  expect([(await fake.run(`${share} -remove`)).code, fake.peerings.size]).toEqual([0, 0])
+})
+
+test.each([1, 2, 3, 4])(
+  'a removal that ends after write %i is finished or undone by the next run',
+  async (writes) => {
+    for (const [next, peerings] of [
+      [`${share} -remove`, 0],
+      [share, 2],
+    ] as const) {
+      const fake = await world()
+      await fake.run(share)
+      fake.writesLeft = writes
+      expect((await fake.run(`${share} -remove`)).code).toBe(1)
+      fake.writesLeft = Infinity
+      expect([(await fake.run(next)).code, fake.peerings.size]).toEqual([0, peerings])
+    }
+  },
+)
+
+test('the name goes before the export, and the peerings stay while the other direction uses them', async () => {
+  const fake = await world()
+  fake.instances.set('dev/mail', 'passing')
+  await fake.run(share)
+  expect((await fake.run('services share -name=mail -from=dev -to=default')).code).toBe(0)
+  fake.writes.length = 0
+  await fake.run(`${share} -remove`)
+  expect(fake.writes).toEqual(['PUT dev peering/ns-default', 'PUT default peering/ns-dev'])
+})
+
+test('a peering that the entry exports to is not deleted', async () => {
+  const fake = await world({
+    'default/ns-dev': { StreamStatus: { ExportedServices: ['db'] } },
+    'dev/ns-default': { PeerID: 'id-of-ns-dev' },
+  })
+  expect([(await fake.run(`${share} -remove`)).code, fake.writes]).toEqual([0, []])
+})
+
+test.each([
+  [
+    'a restored pair',
+    {
+      'default/ns-dev': { State: 'FAILING', PeerID: 'id-of-ns-default' },
+      'dev/ns-default': { State: 'FAILING' },
+    },
+  ],
+  ['an unused token', { 'dev/ns-default': { State: 'PENDING' } }],
+])('the roles of %s stay', async (_, peerings) => {
+  const fake = await world(peerings)
+  expect((await fake.run(share)).code).toBe(0)
+  expect(fake.writes.slice(0, 2)).toEqual(['POST dev peering/token', 'POST default peering/establish'])
+})
+
+test("somebody else's change of a list is kept", async () => {
+  const fake = await world({ 'default/ns-dev': {}, 'dev/ns-default': { PeerID: 'id-of-ns-dev' } })
+  fake.beforeWrite = () => {
+    fake.beforeWrite = () => {}
+    Object.assign(fake.peerings.get('default/ns-dev') ?? {}, { Exports: ['db'], ModifyIndex: 20 })
+  }
+  await fake.run(share)
+  expect(fake.peerings.get('default/ns-dev')?.Exports).toEqual(['db', 'vault'])
+})
+
+test.each<[string, string, Record<string, object>?]>([
+  ['are both dev', 'services share -name=vault -from=dev -to=dev'],
+  ['"none" does not exist', 'services share -name=vault -from=default -to=none'],
+  ['more than 60 characters', `services share -name=vault -from=default -to=${'a'.repeat(61)}`],
+  ['cannot be a shared name', 'services share -name=* -from=default -to=dev'],
+  ['cannot be a shared name', 'services share -name=Consul -from=default -to=dev'],
+  ['instances of its own in default', 'services share -name=vault -from=dev -to=default'],
+  ['already answered by the peer east', share, { 'dev/east': { SharedNames: ['vault'] } }],
+  ['ns-dev in default does not lead', share, { 'default/ns-dev': {} }],
+  ['ns-dev in default does not lead', `${share} -remove`, { 'default/ns-dev': { State: 'FAILING' } }],
+  [
+    'ns-default in dev does not lead',
+    share,
+    { 'default/ns-dev': { State: 'PENDING' }, 'dev/ns-default': { PeerID: 'other' } },
+  ],
+])('nothing is written if: %s', async (reason, line, peerings) => {
+  const fake = await world(peerings)
+  expect(await fake.run(line)).toEqual({ code: 1, stdout: '', stderr: expect.stringContaining(reason) })
+  expect(fake.writes).toEqual([])
+})
+
+test.each([
+  ['all its instances in default are critical', 'critical'],
+  ['default has no instance', ''],
+])('after 30 seconds it undoes nothing, and says: %s', async (reason, status) => {
+  const fake = await world()
+  fake.instances.set('default/vault', status)
+  let nowMs = 0
+  const clock = vi.spyOn(performance, 'now').mockImplementation(() => (nowMs += 20_000))
+  onTestFinished(() => clock.mockRestore())
+  expect(await fake.run(share)).toMatchObject({ code: 1, stderr: expect.stringContaining(reason) })
+  expect(Object.fromEntries(fake.peerings)).toMatchObject(shared)
+})
