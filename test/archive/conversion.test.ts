@@ -173,7 +173,7 @@ describe('a snapshot of a cluster that imports the service db from its peer stag
       'imported node: db-9 from stage',
       'imported service: db on app-1 from stage',
       'imported service: db on db-9 from stage',
-      'peering: ',
+      'peering: stage',
     ])
   })
 

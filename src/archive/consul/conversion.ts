@@ -162,7 +162,7 @@ export class Conversion {
       case types.tombstone:
         return
       case types.peering:
-        return this.#omit({ type: 'peering', name: '', data: plain(value) })
+        return this.#omit({ type: 'peering', name: peeringName(value), data: plain(value) })
     }
     const origin = type >= enterpriseFrom ? 'Consul Enterprise' : 'a newer Consul release'
     throw damaged(`it contains records of type ${type}, which only ${origin} has`)
@@ -251,6 +251,14 @@ export class Conversion {
   #omitInternal(type: string): void {
     this.#omit({ type, name: '', data: undefined })
   }
+}
+
+/** The record is protobuf. It begins with the ID and the name, each after a tag and a length of one byte. */
+function peeringName(value: Value): string {
+  const [idTag, nameTag] = [0x0a, 0x12]
+  if (!Buffer.isBuffer(value) || value[0] !== idTag) return ''
+  const at = 2 + (value[1] ?? 0)
+  return value[at] === nameTag ? value.toString('utf8', at + 2, at + 2 + (value[at + 1] ?? 0)) : ''
 }
 
 function guarded(run: () => void): void {

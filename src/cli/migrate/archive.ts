@@ -9,6 +9,7 @@ import { Content } from './content.ts'
 import { longRequest } from './long-request.ts'
 import { loadTables } from '../../features/feature.ts'
 import { features } from '../../features/features.ts'
+import { peeringTable, type Peering } from '../../features/peering/state/peerings.ts'
 
 /** `stale`: also from a server without a leader. */
 export function fetchArchive(api: AgentApi, { stale = false } = {}): Promise<Buffer> {
@@ -19,6 +20,7 @@ export function fetchArchive(api: AgentApi, { stale = false } = {}): Promise<Buf
 export async function readArchive(
   bytes: Buffer,
   take: (record: ListedRecord) => void,
+  takeOfNamespace: (record: ListedRecord, namespace: string) => void = () => {},
 ): Promise<readonly Omission[]> {
   const omissions: Omission[] = []
   const tables = await loadTables(features)
@@ -27,6 +29,7 @@ export async function readArchive(
     const reader = readSections(tables, (record, namespace) => {
       // Consul has only `default`.
       if (namespace === undefined) take(record)
+      else takeOfNamespace(record, namespace)
     })
     for await (const chunk of inOurFormat(tables, state, (omission) => omissions.push(omission)))
       reader.add(chunk)
@@ -35,6 +38,18 @@ export async function readArchive(
     throw new CliError(`Error reading the snapshot: ${(error as Error).message}`)
   }
   return omissions
+}
+
+/** The names of the peerings in all namespaces of one of our snapshots. */
+export async function peeringsIn(bytes: Buffer): Promise<readonly string[]> {
+  const names: string[] = []
+  const take = (listed: ListedRecord, namespace?: string): void => {
+    if (listed.type !== 'declared' || listed.table.name !== peeringTable.name) return
+    const { name } = listed.record as Peering
+    names.push(namespace === undefined ? name : `${name} in namespace ${namespace}`)
+  }
+  await readArchive(bytes, take, take)
+  return names
 }
 
 export async function contentOf(bytes: Buffer): Promise<Content> {

@@ -1,7 +1,7 @@
 /** Copies Consul's state into the new cluster, without ever overwriting data that was written there. */
 import { defaultNamespace } from '../../base/rules/namespace.ts'
 import { TransientCliError, CliError } from '../cli-error.ts'
-import { contentOf, fetchArchive } from './archive.ts'
+import { contentOf, fetchArchive, peeringsIn } from './archive.ts'
 import type { Content } from './content.ts'
 import { longRequest } from './long-request.ts'
 import type { NewCluster } from './new-cluster.ts'
@@ -28,14 +28,14 @@ export class Copier {
   async copy(archive: Buffer, { forced = false } = {}): Promise<Content> {
     const content = await contentOf(archive)
     if (this.#copied?.equals(content) && !this.#attempted && !forced) return content
-    if (!this.#mayReplace) await this.#refuseOwnData(content)
+    await this.#expectReplaceable(content)
     await this.#cluster.learn()
     this.#attempted = content
     const restore = { method: 'PUT', path: '/v1/snapshot', body: archive }
     let mayHaveArrived = false
     await this.#cluster.ask(async (agent) => {
       // Applications may have written since then.
-      if (mayHaveArrived && !this.#mayReplace) await this.#refuseOwnData(content)
+      if (mayHaveArrived && !this.#mayReplace) await this.#expectReplaceable(content)
       // Agents with strict_namespaces need this name, and those without namespaces ignore it here.
       const query = agent.namedNamespace ? {} : { ns: defaultNamespace }
       await longRequest(agent, { ...restore, query }).catch((error: unknown) => {
@@ -51,11 +51,16 @@ export class Copier {
 
   /** Returns the records that are missing or different in the new cluster. */
   async missing(content: Content): Promise<readonly string[]> {
-    return content.missingIn(await this.#current())
+    return content.missingIn(await contentOf(await this.#current()))
   }
 
-  async #refuseOwnData(content: Content): Promise<void> {
-    const current = await this.#current()
+  async #expectReplaceable(content: Content): Promise<void> {
+    const archive = await this.#current()
+    refusePeerings(await peeringsIn(archive))
+    if (!this.#mayReplace) this.#refuseOwnData(content, await contentOf(archive))
+  }
+
+  #refuseOwnData(content: Content, current: Content): void {
     if (this.#attempted?.addedTo(current).length === 0) this.#copied = this.#attempted
     const own = (this.#copied ?? content).addedTo(current)
     if (own.length === 0) return
@@ -67,7 +72,18 @@ export class Copier {
     )
   }
 
-  async #current(): Promise<Content> {
-    return contentOf(await this.#cluster.ask((agent) => fetchArchive(agent)))
+  #current(): Promise<Buffer> {
+    return this.#cluster.ask((agent) => fetchArchive(agent))
   }
+}
+
+/**
+ * A restore keeps existing peerings and their exports, so not even -force would give a true copy. And their
+ * peers would get Consul's services from a cluster that is not in use yet.
+ */
+function refusePeerings(names: readonly string[]): void {
+  if (names.length === 0) return
+  throw new TargetNotEmptyError(
+    `The new cluster has peerings: ${namesText(names)}.\nNothing was overwritten. Remove them with 'proconsul peering delete', and peer again after the last copy.`,
+  )
 }

@@ -1,6 +1,7 @@
 /** What the operator of this Consul cluster must know before the migration, ordered by importance. Pure. */
 import type { Omission } from '../../archive/consul-state.ts'
 import type { AgentSelf } from './agent-status.ts'
+import { aboutPeers } from './peers.ts'
 import type { Survey } from './survey.ts'
 import type { Finding, Importance } from '../../archive/finding.ts'
 
@@ -129,8 +130,7 @@ function* aboutRecords({ survey, omissions }: Facts): Iterable<Finding> {
       all.flatMap(({ name }) => name || []),
     )
   }
-  if (omissions.some(({ type }) => type === 'peering'))
-    yield find('different', 'Calls from and to peers fail, and their services are no longer found')
+  yield* aboutPeers(omissions)
   yield* survey.findings()
 }
 

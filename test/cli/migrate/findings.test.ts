@@ -68,7 +68,7 @@ test('the report says what stays behind, what is different, and what to type nex
   expect(JSON.parse(reportJson(report))).toMatchObject({
     Consul: { Version: '1.21.4', Servers: 1, Clients: 1 },
     Records: { key: 14, lock: 3, role: 1 },
-    Findings: expect.arrayContaining([{ Importance: 'lost', Text: 'peering', Names: [] }]),
+    Findings: expect.arrayContaining([{ Importance: 'lost', Text: 'peering', Names: ['invented-peer'] }]),
     Next: 'proconsul migrate …',
   })
 })
@@ -172,6 +172,33 @@ test('what a cluster imported from a peer stays behind, and is not counted', asy
   )
   expect(reportText({ address: '', facts, findings, next: '' })).toContain(
     ' 2 services, 2 checks, 2 external nodes',
+  )
+})
+
+test('each peer is named, with the step and the stricter rights, and does not block', async () => {
+  const found = texts(findingsOf(await factsOf('1.21.4-peered', { consul: selfOf('1.21.4') })))
+  expect(found).toEqual(
+    expect.arrayContaining([
+      expect.stringMatching(/^different: .*before you admit agents.*: stage$/),
+      expect.stringMatching(/^different: .*service:read and node:read/),
+    ]),
+  )
+  expect(found.filter((text) => text.startsWith('solve'))).toEqual([])
+})
+
+test('a config entry that uses a peer blocks, and one that uses a namespace does not', async () => {
+  const source = 'source in a peer or namespace of service-intentions'
+  const omissions = [
+    { type: 'reference to a peer in config entry', name: 'service-resolver/db', data: {} },
+    { type: source, name: 'web', data: { Sources: [{ Name: 'a' }, { Name: 'b', Peer: 'stage' }] } },
+    { type: source, name: 'shop', data: { Sources: [{ Name: 'a', Namespace: 'team', Peer: '' }] } },
+  ]
+  expect(
+    texts(findingsOf(await factsOf('1.21.4-peered', { consul: selfOf('1.21.4'), omissions }))),
+  ).toContainEqual(
+    expect.stringMatching(
+      /^solve: The mesh does not cross .*: service-resolver\/db, service-intentions\/web$/,
+    ),
   )
 })
 
