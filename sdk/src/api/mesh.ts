@@ -14,7 +14,6 @@ import type {
   EstablishPeeringRequest,
   ExportedService,
   Peering,
-  PeeringLists,
   PeeringTokenRequest,
 } from '../records/peering.ts'
 import { path } from '../transport/query.ts'

@@ -100,6 +100,15 @@ test.each([
   expect(fake.writes.slice(0, 2)).toEqual(['POST dev peering/token', 'POST default peering/establish'])
 })
 
+test('if both sides have an unused token, the source keeps its role', async () => {
+  const fake = await world({ 'default/ns-dev': { State: 'PENDING' }, 'dev/ns-default': { State: 'PENDING' } })
+  expect([(await fake.run(share)).code, ...fake.writes]).toEqual([
+    0,
+    'DELETE dev peering/ns-default',
+    ...steps,
+  ])
+})
+
 test("somebody else's change of a list is kept", async () => {
   const fake = await world({ 'default/ns-dev': {}, 'dev/ns-default': { PeerID: 'id-of-ns-dev' } })
   fake.beforeWrite = () => {

@@ -3,7 +3,7 @@ import type { Peering } from '../../../../sdk/src/index.ts'
 import type { AgentApi } from '../../agent-api.ts'
 import { CliError } from '../../cli-error.ts'
 import { readNamespace } from '../namespace/read.ts'
-import { createToken, listPeerings, useToken } from './requests.ts'
+import { createToken, deletePeering, listPeerings, useToken } from './requests.ts'
 
 /** One namespace, and its peering to the other. */
 export interface Half {
@@ -78,6 +78,9 @@ export async function connect({ source, target }: Pair): Promise<void> {
   const isPending = ({ found }: Half): boolean => found?.State === 'PENDING'
   const targetAccepts = dials(source, target) || (isPending(target) && !isPending(source))
   const [acceptor, dialer] = targetAccepts ? [target, source] : [source, target]
+  // If both sides have issued a token, one must give up its role. It has never had a link, so it loses nothing.
+  const hasLists = Boolean(dialer.found?.SharedNames?.length || dialer.found?.Exports?.length)
+  if (isPending(dialer) && !hasLists) await deletePeering(dialer.api, dialer.peer)
   const PeeringToken = await createToken(acceptor.api, { PeerName: acceptor.peer })
   await useToken(dialer.api, { PeerName: dialer.peer, PeeringToken })
 }
