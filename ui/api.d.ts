@@ -1928,7 +1928,7 @@ export interface Endpoints {
       name: string
     }
     query: {
-      /** Also deletes its instances, keys and sessions. */
+      /** Also deletes its instances, keys, sessions and peerings. */
       force?: boolean
       dc?: string
     }
