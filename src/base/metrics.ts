@@ -280,6 +280,11 @@ export type AllMetrics = Readonly<
 
 export type Labels = Readonly<Record<string, string>>
 
+export interface LabelledValue {
+  readonly labels: Labels
+  readonly value: number
+}
+
 /** Cheap enough for the hottest paths. */
 export interface Meter {
   /** Adds an increment to a counter, or a measurement to a sample. */
@@ -294,8 +299,10 @@ export interface Metrics {
    * one. So push sinks then get `neutral`, once.
    */
   gauge(name: GaugeName, read: () => number | undefined, neutral?: () => number): void
+  /** A gauge with a value for each of several things, which come and go. Call it once, for all namespaces. */
+  labelledGauge(name: GaugeName, read: () => readonly LabelledValue[]): void
 }
 
 const ignore = (): void => {}
 
-export const silentMetrics: Metrics = { meter: () => ({ add: ignore }), gauge: ignore }
+export const silentMetrics: Metrics = { meter: () => ({ add: ignore }), gauge: ignore, labelledGauge: ignore }

@@ -38,6 +38,7 @@ export function scopeOpener(
         log: log.child({ namespace }),
         metrics: {
           meter: (name, labels) => metrics.meter(name, labels),
+          labelledGauge: (name, read) => metrics.labelledGauge(name, read),
           gauge: (name, read) => shutdown.push(metrics.addToGauge(name, read)),
         },
       },

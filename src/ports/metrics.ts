@@ -7,8 +7,15 @@ export interface MetricReport {
   readonly beganMs: number
   readonly intervalMs: number
   /** Current values. Gauges and meters are sorted by name. */
-  readonly gauges: readonly { readonly name: string; readonly help: string; readonly value: number }[]
+  readonly gauges: readonly GaugeReport[]
   readonly meters: readonly MeterReport[]
+}
+
+export interface GaugeReport {
+  readonly name: string
+  readonly help: string
+  readonly value: number
+  readonly labels?: Labels
 }
 
 export interface MeterReport {

@@ -42,11 +42,14 @@ export class StatsdSender {
 
 /** One line for each gauge, each counter that grew, and each distinct measurement with its count. */
 export function* statsdLines(report: MetricReport, tags?: readonly string[]): Iterable<string> {
-  for (const { name, value } of report.gauges) yield `${name}:${value}|g${tagsOf({}, tags)}`
+  // statsd has no labels, so their values become parts of the name.
+  const nameWith = (name: string, labels: Labels): string =>
+    tags ? name : [name, ...Object.values(labels)].join('.')
+  for (const { name, value, labels = {} } of report.gauges)
+    yield `${nameWith(name, labels)}:${value}|g${tagsOf(labels, tags)}`
   for (const { name, kind, labels, interval } of report.meters) {
     if (interval.count === 0) continue
-    // statsd has no labels, so their values become parts of the name.
-    const fullName = tags ? name : [name, ...Object.values(labels)].join('.')
+    const fullName = nameWith(name, labels)
     const end = tagsOf(labels, tags)
     if (kind === 'counter') yield `${fullName}:${interval.sum}|c${end}`
     else

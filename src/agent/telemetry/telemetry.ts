@@ -1,6 +1,14 @@
 /** Collects the metrics of this agent in intervals of 10 s, as Consul does. */
 import type { Clock } from '../../base/clock.ts'
-import type { AllMetrics, GaugeName, Labels, Meter, MeterName, Metrics } from '../../base/metrics.ts'
+import type {
+  AllMetrics,
+  GaugeName,
+  LabelledValue,
+  Labels,
+  Meter,
+  MeterName,
+  Metrics,
+} from '../../base/metrics.ts'
 import { compareText } from '../../base/order.ts'
 import type { MeterReport, MetricReport } from '../../ports/metrics.ts'
 import type { MetricFilter } from '../../config/telemetry.ts'
@@ -74,6 +82,7 @@ export class Telemetry implements Metrics {
   readonly #series = new Map<string, Series>()
   readonly #gauges = new Map<GaugeName, Gauge>()
   readonly #ofNamespaces = new Map<GaugeName, Set<Gauge['read']>>()
+  readonly #labelled = new Map<GaugeName, () => readonly LabelledValue[]>()
   #beganMs: number
   /** Undefined during the first interval. */
   #lastBeganMs: number | undefined
@@ -93,6 +102,10 @@ export class Telemetry implements Metrics {
 
   gauge(name: GaugeName, read: () => number | undefined, neutral?: () => number): void {
     this.#gauges.set(name, { read: () => this.#combined(name, read()), neutral })
+  }
+
+  labelledGauge(name: GaugeName, read: () => readonly LabelledValue[]): void {
+    this.#labelled.set(name, read)
   }
 
   /** Includes the value of another namespace in a gauge, until the returned function is called. */
@@ -149,6 +162,9 @@ export class Telemetry implements Metrics {
       const value = valueOf(gauge)
       return value === undefined ? [] : [{ name: `${gaugePrefix}.${name}`, help: table[name].help, value }]
     })
+    for (const [name, read] of this.#labelled)
+      for (const each of read())
+        gauges.push({ name: `${gaugePrefix}.${name}`, help: table[name].help, ...each })
     const meters = Array.from(this.#series.values(), (series): MeterReport => ({
       name: `${prefix}.${series.name}`,
       kind: table[series.name].kind,

@@ -59,7 +59,7 @@ function summary({ beganMs, intervalMs, gauges, meters }: MetricReport): object 
       }))
   return {
     Timestamp: `${new Date(beganMs).toISOString().slice(0, 19).replace('T', ' ')} +0000 UTC`,
-    Gauges: gauges.map(({ name, value }) => ({ Name: name, Value: value, Labels: {} })),
+    Gauges: gauges.map(({ name, value, labels = {} }) => ({ Name: name, Value: value, Labels: labels })),
     Points: [],
     Counters: figures('counter'),
     Samples: figures('sample'),
@@ -67,9 +67,10 @@ function summary({ beganMs, intervalMs, gauges, meters }: MetricReport): object 
 }
 
 function exposition({ gauges, meters }: MetricReport): string {
-  const lines = gauges.map(
-    ({ name, help, value }) => promHeading(plain(name), 'gauge', help) + promSample(plain(name), [], value),
-  )
+  const lines = gauges.map(({ name, help, value, labels = {} }, at) => {
+    const heading = name === gauges[at - 1]?.name ? '' : promHeading(plain(name), 'gauge', help)
+    return heading + promSample(plain(name), Object.entries(labels), value)
+  })
   let described = ''
   for (const metered of meters) {
     const { name, kind, help } = metered

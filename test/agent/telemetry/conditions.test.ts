@@ -14,6 +14,7 @@ test('metrics count the conditions, and how long each has lasted', () => {
   let count = (): number | undefined => undefined
   const metrics = {
     gauge: (_: string, read: typeof count) => void (count = read),
+    labelledGauge: () => {},
     meter: (_: string, { code = '' } = {}) => ({
       add: (more: number) => void seconds.set(code, (seconds.get(code) ?? 0) + more),
     }),

@@ -27,7 +27,10 @@ function aCluster() {
     const key = Object.values(labels).join(' ')
     return { add: (more: number) => void seconds.set(key, (seconds.get(key) ?? 0) + more) }
   }
-  const reports = new ConditionReports({ clock, metrics: { meter, gauge: () => {} } })
+  const reports = new ConditionReports({
+    clock,
+    metrics: { meter, gauge: () => {}, labelledGauge: () => {} },
+  })
   world.registry.reportedConditions = reports
   const anAgent = (node: string) => {
     const send = ({ method, path, body, headers }: ApiRequest) => {
