@@ -14,5 +14,8 @@ const tool = join(root, 'node_modules/.bin/proto-loader-gen-types')
 const envoyApi = envoyApiModule()
 
 rmSync(join(root, 'src/gen'), { recursive: true, force: true })
-execFileSync(tool, [...options, '-I', 'proto', '-O', 'src/gen', ...files], { cwd: root, stdio: 'inherit' })
+execFileSync(tool, [...options, '-I', 'proto', '-I', 'proto/consul', '-O', 'src/gen', ...files], {
+  cwd: root,
+  stdio: 'inherit',
+})
 writeFileSync(join(root, 'src/gen/envoy-api.ts'), envoyApi)

@@ -101,6 +101,7 @@ const featureMap: Readonly<Record<string, readonly string[]>> = {
   'catalog-metrics': ['history'],
   notifications: ['history'],
   'web-ui': ['history', 'notifications'],
+  peering: ['mesh'],
   queries: ['mesh', 'peering'],
   kubernetes: ['mesh'],
   consumers: ['history', 'mesh', 'queries'],

@@ -3061,6 +3061,7 @@ export interface Endpoints {
       cached?: true
       consistent?: true
       leader?: true
+      ns?: string
     }
     body: undefined
     /** Always empty, because there are no peers. */
@@ -3078,6 +3079,7 @@ export interface Endpoints {
       cached?: true
       consistent?: true
       leader?: true
+      ns?: string
     }
     body: undefined
     /** Always empty. */
@@ -3091,6 +3093,7 @@ export interface Endpoints {
     }
     query: {
       dc?: string
+      ns?: string
     }
     body: undefined
     response: undefined
@@ -3103,6 +3106,7 @@ export interface Endpoints {
     }
     query: {
       dc?: string
+      ns?: string
     }
     body: undefined
     response: undefined
@@ -3112,6 +3116,7 @@ export interface Endpoints {
     path: Record<string, never>
     query: {
       dc?: string
+      ns?: string
     }
     body: undefined
     response: undefined
@@ -3121,6 +3126,7 @@ export interface Endpoints {
     path: Record<string, never>
     query: {
       dc?: string
+      ns?: string
     }
     body: undefined
     response: undefined

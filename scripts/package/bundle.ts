@@ -25,6 +25,7 @@ const replacements: Readonly<Record<string, (code: string) => string>> = {
   'src/raft/transport/service.ts': withContract,
   'src/consul-rpc/subscribe/contract.ts': withContract,
   'src/consul-rpc/unary.ts': withContract,
+  'src/features/peering/protocol/messages.ts': withContract,
   // The file in the package is one level below its root.
   'src/cli/commands/completion.ts': (code) => code.replace('../../../bin', '../bin'),
   // Its optional native part is not faster with our records, and each text that it returns keeps those around it alive.

@@ -21,13 +21,19 @@ const contract = fileURLToPath(new URL('../../proto/consul/operator.proto', impo
 const loaded = loadPackageDefinition(loadSync(contract)) as unknown as ProtoGrpcType
 const { OperatorService } = loaded.hashicorp.consul.internal.operator
 
-/** These methods list peers and related records, of which there are none. An empty message is an empty list. */
+/** These methods list records for a mesh across peers, of which there are none. An empty message is an empty list. */
 const emptyLists = [
   '/hashicorp.consul.internal.peering.PeeringService/TrustBundleListByService',
-  '/hashicorp.consul.internal.peering.PeeringService/PeeringList',
-  '/hashicorp.consul.internal.peering.PeeringService/PeeringRead',
   '/hashicorp.consul.internal.configentry.ConfigEntryService/GetResolvedExportedServices',
 ]
+
+/** These find nothing until the datacenter has a peering. From then on they fail, because that answer would be wrong. */
+const peeringReads = [
+  '/hashicorp.consul.internal.peering.PeeringService/PeeringList',
+  '/hashicorp.consul.internal.peering.PeeringService/PeeringRead',
+]
+
+type BytesCall = ServerUnaryCall<Buffer, Buffer>
 
 const same = (bytes: Buffer): Buffer => bytes
 const bytesOnly = {
@@ -40,7 +46,12 @@ const bytesOnly = {
 } as const
 
 export function addUnaryMethods(server: Server, handler: ApiHandler): void {
-  for (const path of emptyLists) server.addService({ List: { path, ...bytesOnly } }, { List: answerEmpty })
+  const add = (path: string, answer: typeof answerEmpty): void => {
+    const List: typeof answer = (call, reply) => afterWait(call, () => answer(call, reply))
+    server.addService({ List: { path, ...bytesOnly } }, { List })
+  }
+  for (const path of emptyLists) add(path, answerEmpty)
+  for (const path of peeringReads) add(path, (call, reply) => void answerUnlessPeered(call, reply, handler))
   server.addService(OperatorService.service, {
     TransferLeader(call: ServerUnaryCall<Choice, Outcome>, reply: sendUnaryData<Outcome>): void {
       void transferLeader(call, handler).then(
@@ -54,15 +65,37 @@ export function addUnaryMethods(server: Server, handler: ApiHandler): void {
 const waitMsMax = 600_000
 
 /** Every sidecar follows such a list, and queries again immediately, so a call with an index blocks until its timeout. */
-function answerEmpty(call: ServerUnaryCall<Buffer, Buffer>, reply: sendUnaryData<Buffer>): void {
+function afterWait(call: BytesCall, answer: () => void): void {
   const option = (name: string): string => String(call.metadata.get(name)[0] ?? '')
   const waitMs = Math.min(parseDurationMs(option('max-query-time')) || waitMsMax, waitMsMax)
-  const answer = (): void => {
-    call.sendMetadata(Metadata.fromHttp2Headers({ index: '1' }))
-    reply(null, Buffer.alloc(0))
-  }
   const timer = setTimeout(answer, Number(option('min-query-index')) > 0 ? waitMs : 0)
   call.on('cancelled', () => clearTimeout(timer))
+}
+
+function answerEmpty(call: BytesCall, reply: sendUnaryData<Buffer>): void {
+  call.sendMetadata(Metadata.fromHttp2Headers({ index: '1' }))
+  reply(null, Buffer.alloc(0))
+}
+
+/** That route needs no rights, and answers 400 exactly while some namespace has a peering. */
+async function answerUnlessPeered(
+  call: BytesCall,
+  reply: sendUnaryData<Buffer>,
+  handler: ApiHandler,
+): Promise<void> {
+  const question = {
+    method: 'GET',
+    path: '/v1/imported-services',
+    query: 'stale',
+    headers: {},
+    body: Buffer.alloc(0),
+  }
+  const answer = await handler({ ...question, cancellation: new Cancellation() }).catch(() => undefined)
+  if (answer?.status !== 400) return answerEmpty(call, reply)
+  reply({
+    code: status.UNIMPLEMENTED,
+    details: "Consul's agents cannot read peerings here; ask a Proconsul agent",
+  })
 }
 
 /** Rejects with the reason why leadership was not transferred. */

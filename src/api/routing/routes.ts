@@ -14,8 +14,6 @@ import {
   nodeRead,
   operatorRead,
   operatorWrite,
-  peeringRead,
-  peeringWrite,
 } from './permissions.ts'
 import { del, get, post, put, sharing, stamped, type Route } from './route.ts'
 import * as catalog from '../v1/catalog.ts'
@@ -28,7 +26,6 @@ import * as internalUi from '../v1/internal-ui.ts'
 import { keyring } from '../v1/keyring.ts'
 import * as kv from '../v1/kv.ts'
 import { listChanges } from '../v1/kv-changes.ts'
-import * as peering from '../v1/peering.ts'
 import * as operator from '../v1/operator.ts'
 import * as registration from '../v1/registration.ts'
 import { readAddressOwner } from '../v1/address-owners.ts'
@@ -189,16 +186,6 @@ export const registryRoutes: readonly Route<RegistryContext>[] = [
       put('/v1/operator/keyring', keyring('use'), withoutLeader),
       del('/v1/operator/keyring', keyring('remove'), withoutLeader),
     ]),
-  ]),
-
-  ...sharing({ namespaces: 'shared', permission: peeringWrite, retry: 'always' }, [
-    // Only peers could export a service to this cluster, so this list is empty too.
-    get('/v1/imported-services', peering.listPeerings, { permission: 'by-record' }),
-    get('/v1/peerings', peering.listPeerings, { permission: peeringRead }),
-    get('/v1/peering/', peering.readPeering, { permission: peeringRead }),
-    del('/v1/peering/', peering.refusePeering),
-    post('/v1/peering/token', peering.refusePeering),
-    post('/v1/peering/establish', peering.refusePeering),
   ]),
 
   ...sharing({ isFile: true, scope: 'cluster', permission: aclWrite }, [

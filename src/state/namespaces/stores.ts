@@ -184,8 +184,12 @@ export class Stores {
     const sessions = store.sessions().run().value.length
     // The count includes deleted keys that this server has not swept yet, so it must not decide.
     const hasKeys = hasAnyKey(store)
-    if (instances + sessions === 0 && !hasKeys) return undefined
-    const content = `${counted(instances, 'instance')}, ${counted(hasKeys ? keys : 0, 'key')} and ${counted(sessions, 'session')}`
+    const others = store.schema.tables.flatMap((table) => {
+      const count = table.keepsNamespace ? store.table(table).rows().size : 0
+      return count > 0 ? `${counted(count, table.name)}, ` : []
+    })
+    if (instances + sessions + others.length === 0 && !hasKeys) return undefined
+    const content = `${others.join('')}${counted(instances, 'instance')}, ${counted(hasKeys ? keys : 0, 'key')} and ${counted(sessions, 'session')}`
     return `Namespace "${name}" still has ${content}; remove them, or delete it with ?force or -force`
   }
 }

@@ -13,6 +13,8 @@ import { groupTopic, recordTopic, tableTopic } from './table-topics.ts'
 
 export interface RowReader<Row extends Stamped, Unique extends string, Group extends string> {
   readonly size: number
+  /** What the records count towards the quota. */
+  readonly bytes: number
   /** See `Mark`. 0 until it is set. */
   readonly mark: number
   /** Sorted by key. */
@@ -21,6 +23,8 @@ export interface RowReader<Row extends Stamped, Unique extends string, Group ext
   find(unique: Unique, value: string): Row | undefined
   /** Sorted by key. */
   where(group: Group, value: string): readonly Row[]
+  /** The values of a group that have records, found without visiting those. Only for groups with one value per record. */
+  valuesOf(group: Group): readonly string[]
   keyOf(data: Unstamped<Row>): string
   /** The bytes that these writes and deletions would add. */
   growth(written: readonly Unstamped<Row>[], deleted: readonly string[]): number
@@ -90,6 +94,17 @@ export class Rows<
   where(group: Group, value: string): readonly Row[] {
     const found = this.#groups.get(group)?.rows.getRange(prefixOf(value), prefixOf(value, ';')) ?? []
     return found.map(([, record]) => record)
+  }
+
+  valuesOf(group: Group): readonly string[] {
+    const { rows, valuesOf } = this.#groups.get(group) ?? {}
+    const values: string[] = []
+    for (let pair = rows?.nextHigherPair(undefined); pair;) {
+      const value = valuesOf?.(pair[1])[0] as string
+      values.push(value)
+      pair = rows?.getPairOrNextHigher(prefixOf(value, ';'))
+    }
+    return values
   }
 
   keyOf(data: Unstamped<Row>): string {

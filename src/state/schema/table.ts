@@ -229,7 +229,10 @@ type Declaration<Row, Unique extends string, Group extends string> = Writes<Row>
   readonly isDerived?: true
   /** A restore gives the whole table the latest index instead of the saved one, for readers that ignore lower indexes. */
   readonly isNewAfterRestore?: true
-  /** The records after a user's restore, in place of the `saved` ones. Only the leader calls it, and sends the result. */
+  /**
+   * The records after a user's restore, in place of the `saved` ones. Only the leader calls it, and sends the result.
+   * Undefined leaves no trace of the table in the snapshot.
+   */
   readonly afterRestore?: (
     records: {
       readonly saved: readonly Row[]
@@ -238,7 +241,13 @@ type Declaration<Row, Unique extends string, Group extends string> = Writes<Row>
       presentIn<Other extends Stamped>(table: TableRef<Other>): readonly Other[]
     },
     restore: Restore & { readonly index: number; readonly savedLevel: number },
-  ) => readonly Row[]
+  ) => readonly Row[] | undefined
+  /** Records of other tables that a user's restore leaves as they are, also if they are absent. */
+  readonly preservedInRestore?: (
+    present: readonly Row[],
+  ) => readonly { readonly table: TableRef; readonly key: string }[]
+  /** A namespace with such a record is only deleted by force. */
+  readonly keepsNamespace?: true
   /** The format level from which `afterRestore` applies, if that is above the level of the table. */
   readonly afterRestoreLevel?: number
   /** See `customTable`. */

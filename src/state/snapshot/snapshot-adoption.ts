@@ -27,6 +27,7 @@ import {
 import { SnapshotReader } from './snapshot-reader.ts'
 import { SnapshotFootprint } from '../usage/snapshot-footprint.ts'
 import { recordBytes } from '../usage/footprint.ts'
+import { storedKey } from '../schema/rows.ts'
 import type { Schema } from '../schema/schema.ts'
 import type { Restore, Table, TableRef } from '../schema/table.ts'
 import { tableTopic } from '../schema/table-topics.ts'
@@ -93,20 +94,25 @@ export function adoption(schema: Schema, owner: Owner): Adoption {
   const renewed = new Set(schema.tables.filter(({ isNewAfterRestore }) => isNewAfterRestore).map(tableTopic))
   const held = heldTables(schema, owner)
   const heldTopics = new Set([...held.keys()].map(tableTopic))
+  const isPreserved = preservedRecords(schema, owner)
   const reader = new SnapshotReader(schema, (kind, body) => {
     owner.onRecord?.(kind, body)
     // The offset of this cluster follows the head instead, so the records are recounted.
     if (kind === kinds.indexOffset) return
     if (kind === kinds.head) savedLevel = (body as Head).format
-    if (kind === kinds.end)
+    if (kind === kinds.end) {
       for (const frame of framesAfterRestore(schema, held, owner, offset, savedLevel)) add(...frame)
-    if (kind === kinds.end) return add(kind, { records: count } satisfies End)
+      for (const [table, matches] of isPreserved)
+        for (const record of owner.recordsOf(table).filter(matches)) add(table.snapshotKind, record)
+      return add(kind, { records: count } satisfies End)
+    }
     const topic = kind === kinds.scope ? (body as IndexRow)[0] : ''
     // Below this level the topic never moves, so its first answer would stay forever.
     if (topic === serviceNamesTopic && owner.formatLevel < gates.serviceFields) return
     if (renewed.has(topic)) return add(kind, [topic, owner.position + offset] satisfies IndexRow)
     if (heldTopics.has(topic)) return
     const declared = schema.kind(kind)
+    if (declared && !declared.mark && isPreserved.get(declared.table)?.(body as Stamped)) return
     const dispensable = declared?.table.dispensable
     const kept = dispensable ? withoutLaterFields(body as object, dispensable, owner.formatLevel) : body
     if (declared && held.has(declared.table)) return void held.get(declared.table)?.push(kept as Stamped)
@@ -151,6 +157,19 @@ function heldTables({ tables }: Schema, { restore, formatLevel }: Owner): Readon
   return new Map(deciding.map((table) => [table, []]))
 }
 
+/** For each table with records that another one preserves, a test for those records. */
+function preservedRecords(schema: Schema, owner: Owner): ReadonlyMap<Table, (record: Stamped) => boolean> {
+  const tables = owner.restore ? schema.tables : []
+  const all = tables.flatMap((each) => each.preservedInRestore?.(owner.recordsOf(each)) ?? [])
+  const byTable = Map.groupBy(all, ({ table }) => schema.table(table.name))
+  return new Map(
+    Array.from(byTable, ([table, preserved]) => [
+      table,
+      (record) => preserved.some(({ key }) => storedKey(table, key) === storedKey(table, table.key(record))),
+    ]),
+  )
+}
+
 function* framesAfterRestore(
   schema: Schema,
   held: ReadonlyMap<Table, Stamped[]>,
@@ -166,8 +185,8 @@ function* framesAfterRestore(
     const present = owner.recordsOf(table)
     // The log entry of the restore has at least this index.
     const index = present.reduce((most, each) => Math.max(most, each.modifyIndex), position + offset) + 1
-    const records =
-      table.afterRestore?.({ saved, present, presentIn }, { ...restore, index, savedLevel }) ?? []
+    const records = table.afterRestore?.({ saved, present, presentIn }, { ...restore, index, savedLevel })
+    if (!records) continue
     for (const record of records) yield [table.snapshotKind, record]
     yield [kinds.scope, [tableTopic(table), index] satisfies IndexRow]
   }

@@ -33,6 +33,8 @@ export const atPeer = (peer: string, name: string): string => foldCase(`${peer}/
 export interface ChangeImports extends PeeringRef {
   readonly type: 'change-imports'
   readonly put: readonly ImportData[]
+  /** Changes of health alone, by key. They count as no growth, so that no quota can keep a failed instance healthy. */
+  readonly statuses?: readonly (readonly [key: string, status: ImportData['status']])[]
   readonly removed: readonly string[]
   /** The change adds no instance beyond those that it, or the rest of its service's update, removes. */
   readonly isReplacement: boolean
@@ -57,13 +59,16 @@ const changeImports: CommandDeclaration<ChangeImports> = {
   number: 201,
   level: gates.peering,
   growth: ({ put, removed }, state) => state.rows(importTable).growth(put, removed),
-  // A full registry must not keep a failed instance healthy.
   mayUseReserve: ({ isReplacement }) => isReplacement,
-  apply({ name, id, put, removed, arrived }, state, index) {
+  apply({ name, id, put, statuses = [], removed, arrived }, state, index) {
     const [peerings, rows] = [state.rows(peeringTable), state.rows(importTable)]
     const owner = peerings.get(name)
     if (!hasImports(owner) || owner.id !== id) return { done: false }
     for (const row of put) rows.put(row, index)
+    for (const [key, status] of statuses) {
+      const row = rows.get(key)
+      if (row) rows.put({ ...row, status }, index)
+    }
     for (const key of removed) rows.delete(key, index)
     if (arrived.length > 0) {
       const complete = new Set(arrived)
@@ -108,6 +113,7 @@ export const importTable: Table<ImportedInstance, never, Group> = table<Imported
   isDerived: true,
   decodedAs: 'ImportedInstance',
   afterRestore({ saved, present, presentIn }) {
+    if (saved.length + present.length === 0) return undefined
     const existing = new Set(presentIn<Peering>(peeringTable).map(({ name }) => name))
     const isOfExisting = ({ peer }: ImportedInstance): boolean => existing.has(peer)
     return [...present.filter(isOfExisting), ...saved.filter((row) => !isOfExisting(row))]

@@ -4,6 +4,8 @@ import { field, internal, record, stamps } from '../../../records/record.ts'
 import { choice, count, flag, labels, text, texts, type TypeOf } from '../../../records/types.ts'
 import { table, type CommandDeclaration, type Table, type Unstamped } from '../../../state/schema/table.ts'
 import { foldCase } from '../../../state/topics.ts'
+import { entryLabel } from '../../mesh/entries/entry.ts'
+import { entryTable } from '../../mesh/entries/table.ts'
 
 const dialerFields = {
   /** The acceptor's `id`. */
@@ -47,6 +49,8 @@ const peering = record({
   downSinceMs: internal(count),
   /** Whether that timer has run out. */
   isDown: internal(flag),
+  /** The shared names that `shared-name-empty` reports. A new leader goes on reporting them. */
+  emptyNames: internal(texts),
   /** The namespace of the other half, if that is in this datacenter. */
   pairedNamespace: internal(text),
   ...dialerFields,
@@ -87,6 +91,7 @@ const newPeering = {
   awaited: [],
   downSinceMs: 0,
   isDown: false,
+  emptyNames: [],
   ...withoutRole,
 } as const satisfies Required<PeeringPatch>
 
@@ -134,8 +139,8 @@ const changePeering: CommandDeclaration<ChangePeering> = {
     const rows = state.rows(peeringTable)
     return rows.growth([{ id, name, ...newPeering, ...rows.get(name), ...patch }], [])
   },
-  // A full registry must still record that a link has failed, and accept a new token for it.
-  mayUseReserve: ({ verb, patch }) => verb === 'update' && !patch?.sharedNames && !patch?.exports,
+  // A full registry must still record that a link has failed, and keep the secret that a token was spent for.
+  mayUseReserve: ({ patch }) => !patch?.sharedNames && !patch?.exports,
   apply({ verb, name, id, patch, expected = {} }, state, index) {
     const rows = state.rows(peeringTable)
     const before = rows.get(name)
@@ -165,6 +170,8 @@ function disconnected(saved: Peering, takenNames: ReadonlySet<string>, nowMs: nu
   }
 }
 
+const exportsEntry = { table: entryTable, key: entryLabel({ kind: 'exported-services', name: 'default' }) }
+
 export const peeringTable: Table<Peering, never, 'shared'> = table<Peering, never, 'shared'>({
   name: 'peering',
   record: peering,
@@ -175,7 +182,11 @@ export const peeringTable: Table<Peering, never, 'shared'> = table<Peering, neve
   level: gates.peering,
   consul: 'none',
   decodedAs: 'Peering',
+  keepsNamespace: true,
+  // A running peer must neither lose an export that is newer than the backup, nor regain one that was revoked since.
+  preservedInRestore: (present) => (present.some(hasSecrets) ? [exportsEntry] : []),
   afterRestore({ saved, present }, { index, time }) {
+    if (saved.length + present.length === 0) return undefined
     const existing = new Set(present.map(({ name }) => name))
     const takenNames = new Set(present.flatMap(({ sharedNames }) => sharedNames))
     const returning = saved

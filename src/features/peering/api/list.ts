@@ -1,0 +1,102 @@
+/** Shows peerings, and never their secrets. */
+import type { Call } from '../../../api/call.ts'
+import { read } from '../../../api/reading/registry-context.ts'
+import { visibleToAll } from '../../../api/reading/visibility.ts'
+import { jsonReply } from '../../../api/replies.ts'
+import { badRequest } from '../../../base/failure.ts'
+import { compareText } from '../../../base/order.ts'
+import { forEachInSteps } from '../../../base/steps.ts'
+import type { ApiReply } from '../../../ports/request.ts'
+import type { Query } from '../../../state/reader.ts'
+import { metadataTopic } from '../../../state/topics.ts'
+import { addressesOf } from '../core/token.ts'
+import { causeOf } from '../link/conditions.ts'
+import type { Links } from '../link/links.ts'
+import { importTable } from '../state/imports.ts'
+import { hasImports, peeringTable, type Peering } from '../state/peerings.ts'
+import type { PeeringContext } from './context.ts'
+import { notFound } from './store.ts'
+
+/** Waits as any read does, and returns its headers. A stream's status changes without an index, so no body may be cached. */
+async function waitFor(
+  context: PeeringContext,
+  call: Call,
+  query: Query<unknown>,
+): Promise<ApiReply['headers']> {
+  return (await read(context, call, { query, form: '', visible: visibleToAll, encode: () => undefined }))
+    .headers
+}
+
+export async function listPeerings(context: PeeringContext, call: Call): Promise<ApiReply> {
+  const { registry, links } = context
+  const headers = await waitFor(context, call, registry.state.table(peeringTable).all())
+  const rows: object[] = []
+  await forEachInSteps(links.all(), (peering) => rows.push(peeringJson(links, peering)))
+  return jsonReply(rows, 200, headers)
+}
+
+export async function readPeering(context: PeeringContext, call: Call): Promise<ApiReply> {
+  const { registry, links } = context
+  if (call.rest === '') throw badRequest('Must specify a name to fetch.')
+  const headers = await waitFor(context, call, registry.state.table(peeringTable).get(call.rest))
+  const peering = links.get(call.rest)
+  if (!peering) throw notFound(call.rest)
+  return jsonReply(peeringJson(links, peering), 200, headers)
+}
+
+/** It never changes, so blocking queries wait for their whole time. */
+const nothing = { key: 'no-peers', topics: [metadataTopic], run: () => ({ index: 1, value: undefined }) }
+
+export async function listImported(context: PeeringContext, call: Call): Promise<ApiReply> {
+  const refuseIfPeered = (): void => {
+    if (context.hub.count() > 0)
+      throw badRequest('/v1/imported-services is not supported; use /v1/catalog/services?peer=NAME')
+  }
+  refuseIfPeered()
+  const headers = await waitFor(context, call, nothing)
+  refuseIfPeered()
+  return jsonReply([], 200, headers)
+}
+
+const timeJson = (ms: number | undefined): string | null =>
+  ms === undefined ? null : new Date(ms).toISOString()
+
+function peeringJson(links: Links, peering: Peering): object {
+  const link = links.linkOf(peering)
+  return {
+    ID: peering.id,
+    Name: peering.name,
+    Meta: peering.meta,
+    State: peering.state,
+    StateSince: timeJson(peering.stateSinceMs),
+    ...(peering.peerId !== '' && {
+      PeerID: peering.peerId,
+      PeerCAPems: peering.roots,
+      PeerServerName: peering.serverName,
+      PeerServerAddresses: addressesOf(peering),
+    }),
+    SharedNames: peering.sharedNames,
+    Exports: peering.exports,
+    StreamStatus: {
+      ImportedServices: orNull(link?.session?.importer.names ?? storedNames(links, peering)),
+      ExportedServices: orNull(links.exportsOf(peering.name).names),
+      LastHeartbeat: timeJson(link?.lastHeartbeatMs),
+      LastReceive: timeJson(link?.lastReceiveMs),
+      LastSend: timeJson(link?.lastSendMs),
+      LastError: causeOf(links, peering),
+    },
+    CreateIndex: peering.createIndex,
+    ModifyIndex: peering.modifyIndex,
+    Remote: { Partition: '', Datacenter: peering.datacenter },
+  }
+}
+
+/** As in Consul. */
+const orNull = (names: readonly string[]): readonly string[] | null => (names.length > 0 ? names : null)
+
+/** Without a stream, the services that still answer. */
+function storedNames(links: Links, peering: Peering): readonly string[] {
+  if (!hasImports(peering)) return []
+  const rows = links.ports.registry.state.table(importTable).rows().where('peer', peering.name)
+  return [...new Set(rows.map(({ service }) => service.name))].toSorted(compareText)
+}

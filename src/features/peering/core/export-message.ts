@@ -1,0 +1,83 @@
+/** Builds the message with the instances of one exported service. Pure. */
+import { ownBytes } from '../../../base/own-bytes.ts'
+import { worstStatus } from '../../../base/rules/traffic.ts'
+import type { Steps } from '../../../base/steps.ts'
+import { nodeJson } from '../../../consul-json/node.ts'
+import { serviceJson } from '../../../consul-json/service.ts'
+import type { Instance } from '../../../gen/subscribe/Instance.ts'
+import type { CheckStatus, ServiceInstance } from '../../../state/records.ts'
+import { instancePart } from '../protocol/messages.ts'
+
+export interface ExportMessage {
+  /** One for each instance. Their concatenation is the message. */
+  readonly parts: readonly Buffer[]
+  /** How many instances did not fit. */
+  readonly omitted: number
+}
+
+/** The catalog keeps the object of an instance until that changes, so all peers share one encoding. */
+const encoded = new WeakMap<ServiceInstance, Buffer>()
+
+/** A peer knows nothing of protection, so it sees a protected instance as passing. */
+const statusOf = ({ checks, protectedAs }: ServiceInstance): CheckStatus =>
+  protectedAs ? 'passing' : worstStatus(checks)
+
+export function* exportMessage(
+  instances: readonly ServiceInstance[],
+  { datacenter, bytesMax }: { readonly datacenter: string; readonly bytesMax: number },
+): Steps<ExportMessage> {
+  const plain = instances.filter(({ service }) => service.kind === '')
+  const parts: Buffer[] = []
+  let bytes = 0
+  for (const instance of plain) {
+    let part = encoded.get(instance)
+    if (!part) {
+      part = ownBytes(instancePart(exported(instance, datacenter)))
+      encoded.set(instance, part)
+      yield
+    }
+    parts.push(part)
+    bytes += part.length
+  }
+  if (bytes <= bytesMax) return { parts, omitted: 0 }
+  const fitting = yield* healthyFirst(plain, bytesMax)
+  return { parts: fitting, omitted: plain.length - fitting.length }
+}
+
+function* healthyFirst(instances: readonly ServiceInstance[], bytesMax: number): Steps<readonly Buffer[]> {
+  const parts: Buffer[] = []
+  let room = bytesMax
+  for (const status of ['passing', 'warning', 'critical']) {
+    for (const instance of instances) {
+      const part = encoded.get(instance) as Buffer
+      if (statusOf(instance) !== status || part.length > room) continue
+      parts.push(part)
+      room -= part.length
+    }
+    yield
+  }
+  return parts
+}
+
+/** Nothing about the mesh leaves, and of the checks only their worst status. */
+function exported(instance: ServiceInstance, datacenter: string): Instance {
+  const { node, service, checks } = instance
+  const { 'consul-virtual': _ofMesh, ...taggedAddresses } = service.taggedAddresses ?? {}
+  const check = {
+    Node: node.name,
+    CheckID: `${service.id}:overall-check`,
+    Name: 'overall-check',
+    Status: statusOf(instance),
+    ServiceID: service.id,
+    ServiceName: service.name,
+  }
+  return {
+    Node: nodeJson(node, datacenter),
+    Service: { ...serviceJson({ ...service, taggedAddresses }), Proxy: null, Connect: null },
+    Checks: checks.length > 0 ? [check] : [],
+  } as Instance
+}
+
+export const isSameMessage = (a: ExportMessage, b: ExportMessage): boolean =>
+  a.parts.length === b.parts.length &&
+  a.parts.every((part, at) => part === b.parts[at] || part.equals(b.parts[at] as Buffer))

@@ -1,0 +1,98 @@
+/** Turns one instance of a peer into a row, or tells why it is skipped. Pure. */
+import { worstStatus } from '../../../base/rules/traffic.ts'
+import { formatBytes } from '../../../base/syntax/bytes.ts'
+import { readNode } from '../../../consul-json/node.ts'
+import { readService } from '../../../consul-json/service.ts'
+import type { Instance } from '../../../gen/subscribe/Instance.ts'
+import type { NodeData, ServiceData } from '../../../state/records.ts'
+import { foldCase } from '../../../state/topics.ts'
+import { decode } from '../protocol/messages.ts'
+import { excerpt, PeerError } from '../protocol/peer-error.ts'
+import { importTable, type ImportData } from '../state/imports.ts'
+import { nameLengthMax } from './inbox.ts'
+
+export interface ImportPlace {
+  readonly peer: string
+  /** Undefined in `default`. */
+  readonly namespace: string | undefined
+  /** Our DNS domains, in lower case and with the longest first. */
+  readonly domains: readonly string[]
+}
+
+const instanceBytesMax = 131_072
+
+const invalid = (fault: string): PeerError => new PeerError('protocol', fault)
+
+/** `name` is case-folded. Undefined for a proxy or gateway, because the mesh does not cross. Throws a `PeerError`. */
+export function importRow(bytes: Buffer, name: string, place: ImportPlace): ImportData | undefined {
+  if (bytes.length > instanceBytesMax) throw invalid(`it is larger than ${formatBytes(instanceBytesMax)}`)
+  const { Node, Service, Checks = [] } = decode('Instance', bytes)
+  if (Service?.Kind) return undefined
+  const [node, service] = [readNode(Node), serviceOf(Service)]
+  if (!node || !service) throw invalid('it has no node name or no ID')
+  if (foldCase(service.name) !== name) throw invalid(`it belongs to "${excerpt(service.name, 64)}"`)
+  if (![node.name, service.name, service.id].every(isName))
+    throw invalid(`a name has a control character, or more than ${nameLengthMax} characters`)
+  const numbers = [service.port, service.weights.passing, service.weights.warning]
+  if (!numbers.every((each) => each >= 0 && each <= 65_535))
+    throw invalid('its port or a weight is not between 0 and 65535')
+  const row: ImportData = {
+    peer: place.peer,
+    datacenter: Node?.Datacenter ?? '',
+    node: nodeAtPeer(node, place),
+    service: serviceAtPeer(service, place),
+    status: Checks.length === 0 ? 'none' : worstStatus(Checks.map(({ Status = '' }) => ({ status: Status }))),
+  }
+  // No server could load a snapshot with a row that its record rejects.
+  if (!importTable.record.accepts({ ...row, createIndex: 1, modifyIndex: 1 }))
+    throw invalid('a field is invalid')
+  return row
+}
+
+const isName = (name: string): boolean => name.length <= nameLengthMax && !/\p{Cc}/u.test(name)
+
+function serviceOf(sent: Instance['Service']): ServiceData | undefined {
+  const { 'consul-virtual': _ofMesh, ...tagged } = sent?.TaggedAddresses ?? {}
+  return readService({
+    ...sent,
+    // Some frameworks register -1 for none.
+    Port: Math.max(0, sent?.Port ?? 0),
+    TaggedAddresses: Object.keys(tagged).length > 0 ? tagged : undefined,
+    Proxy: undefined,
+    Connect: undefined,
+  })
+}
+
+function nodeAtPeer(node: NodeData, place: ImportPlace): NodeData {
+  const taggedAddresses = mapValues(node.taggedAddresses, (address) => addressAtPeer(address, place))
+  return { ...node, address: addressAtPeer(node.address, place), taggedAddresses }
+}
+
+function serviceAtPeer(service: ServiceData, place: ImportPlace): ServiceData {
+  const rewritten = <T extends { readonly address: string }>(holder: T): T => ({
+    ...holder,
+    address: addressAtPeer(holder.address, place),
+  })
+  return { ...rewritten(service), taggedAddresses: mapValues(service.taggedAddresses, rewritten) }
+}
+
+function mapValues<T>(
+  all: Readonly<Record<string, T>> | undefined,
+  map: (value: T) => T,
+): Readonly<Record<string, T>> | undefined {
+  return all && Object.fromEntries(Object.entries(all).map(([key, value]) => [key, map(value)]))
+}
+
+/**
+ * An instance with the address `smtp.service.consul` means the peer's mail server. Here that name would lead to ours,
+ * so it gets the peer's label. Other names in our domain, such as those of prepared queries, have no form for a peer.
+ */
+export function addressAtPeer(address: string, { peer, namespace, domains }: ImportPlace): string {
+  const name = address.toLowerCase().replace(/\.$/, '')
+  const domain = domains.find((each) => name === each || name.endsWith(`.${each}`))
+  if (domain === undefined) return address
+  const labels = name.slice(0, -domain.length - 1)
+  if (!/.\.(?:service|node)$/.test(labels))
+    throw invalid(`its address ${excerpt(address, 64)} would be resolved in this cluster`)
+  return [labels, ...(namespace === undefined ? [] : [namespace, 'ns']), peer, 'peer', domain].join('.')
+}

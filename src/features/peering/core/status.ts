@@ -1,0 +1,46 @@
+/** How the stored state of a peering follows its stream. Pure. */
+import { isAcceptor, withoutRole, type Peering, type PeeringPatch } from '../state/peerings.ts'
+
+/** How long a peering may lack a stream, and a shared name a usable instance, before a condition says so. */
+export const toleratedMs = 60_000
+
+/** What the leader sees of a stream that the peer has accepted. */
+export interface StreamView {
+  readonly ageMs: number
+  /** Whether the peer's list has arrived, and the last attempt to store its messages has succeeded. */
+  readonly isApplied: boolean
+}
+
+type Status = Pick<Peering, 'state' | 'stateSinceMs' | 'downSinceMs' | 'isDown'>
+
+/**
+ * A link that breaks every few seconds is often up when somebody looks, and so is one whose messages cannot be stored.
+ * Neither delivers changes reliably. So only a stream that has lasted, and has been applied, resets the timer.
+ */
+export function nextStatus(before: Status, stream: StreamView | undefined, nowMs: number): Status {
+  const stateWithoutStream = before.state === 'ACTIVE' ? 'FAILING' : before.state
+  const state = stream ? 'ACTIVE' : stateWithoutStream
+  const stateSinceMs = state === before.state ? before.stateSinceMs : nowMs
+  if (stream?.isApplied && stream.ageMs >= toleratedMs)
+    return { state, stateSinceMs, downSinceMs: 0, isDown: false }
+  const isWaiting = state === 'FAILING' || state === 'ESTABLISHING'
+  const isStuck = stream !== undefined && !stream.isApplied && stream.ageMs >= toleratedMs
+  const downSinceMs = before.downSinceMs || (isWaiting || isStuck ? nowMs : 0)
+  const isOverdue = (isWaiting || isStuck) && nowMs - downSinceMs >= toleratedMs
+  return { state, stateSinceMs, downSinceMs, isDown: before.isDown || isOverdue }
+}
+
+/** The peer has deleted its half. */
+export function terminated(before: Peering, nowMs: number): PeeringPatch {
+  // A tool that replaces the peer's half asks us for a new token at about the same time. That token must stay valid.
+  const hasOpenToken = isAcceptor(before) && (before.tokenHash !== '' || before.pendingHash !== '')
+  return {
+    ...(hasOpenToken ? { activeHash: '', pairedNamespace: '' } : withoutRole),
+    state: 'TERMINATED',
+    stateSinceMs: nowMs,
+    downSinceMs: before.downSinceMs || nowMs,
+    isDown: true,
+    isListAwaited: true,
+    awaited: [],
+  }
+}

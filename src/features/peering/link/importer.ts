@@ -1,0 +1,248 @@
+/** Stores the difference between what a peer has sent on one stream and its rows. */
+import type { Cancellation } from '../../../base/cancellation.ts'
+import { counted } from '../../../base/counted.ts'
+import { defaultNamespace } from '../../../base/rules/namespace.ts'
+import type { Steps } from '../../../base/steps.ts'
+import { formatBytes } from '../../../base/syntax/bytes.ts'
+import type { LeaderTask } from '../../../server/leader/task-loop.ts'
+import { sameContent } from '../../../state/tables/same-content.ts'
+import { foldCase } from '../../../state/topics.ts'
+import { diffService, type KnownInstances, type ServiceDiff } from '../core/import-diff.ts'
+import { planImport, type Room } from '../core/import-plan.ts'
+import type { ImportPlace } from '../core/import-row.ts'
+import { Inbox } from '../core/inbox.ts'
+import { areAddresses, areRoots } from '../core/token.ts'
+import { decode, resourceTypes } from '../protocol/messages.ts'
+import { excerpt, PeerError } from '../protocol/peer-error.ts'
+import { atPeer, importTable } from '../state/imports.ts'
+import { isDialer, type Peering, type PeeringPatch } from '../state/peerings.ts'
+import { ImportBatch } from './import-batch.ts'
+import type { Links } from './links.ts'
+import { sweepImports } from './sweep.ts'
+import { Workload } from './workload.ts'
+
+/** The part of a namespace's quota for all of its imports, and the part of that which replacements may add. */
+const quotaShare = 1 / 4
+const reserveShare = 1 / 8
+/** Nothing tells when there is room again. */
+const unfitRetryMs = 5_000
+
+/** Only the newest of each is checked, and not while reading the stream, because parsing certificates is slow. */
+type Pending = Partial<Record<'roots' | 'addresses', Buffer>>
+
+interface ImporterParts {
+  readonly links: Links
+  /** As it was when the stream began. */
+  readonly peering: Peering
+  /** Ends the stream. */
+  readonly fail: (error: PeerError) => void
+}
+
+export class Importer {
+  /** By service. */
+  readonly problems = new Map<string, string>()
+  /** As the peer spells them. Undefined until its list has arrived. */
+  names: readonly string[] | undefined
+  /** See `StreamView`. */
+  isApplied = false
+  readonly #links: Links
+  readonly #peering: Peering
+  readonly #fail: ImporterParts['fail']
+  readonly #place: ImportPlace
+  readonly #workload: Workload
+  readonly #inbox = new Inbox()
+  readonly #known = new Map<string, KnownInstances>()
+  readonly #unfit = new Set<string>()
+  #retryAtMs = 0
+  #pending: Pending = {}
+  #route: PeeringPatch = {}
+  /** `StateReader.restores` when all rows were last compared. Undefined if they must be compared again. */
+  #comparedAt: number | undefined
+  #wake = (): void => {}
+
+  constructor({ links, peering, fail }: ImporterParts) {
+    const { registry, config, tools } = links.ports
+    const domains = [config.dns.domain, config.dns.altDomain].flatMap((each) => each || [])
+    this.#links = links
+    this.#peering = peering
+    this.#fail = fail
+    this.#workload = new Workload(tools.clock)
+    this.#place = {
+      peer: peering.name,
+      namespace: registry.namespace,
+      domains: domains.toSorted((a, b) => b.length - a.length),
+    }
+  }
+
+  task(): LeaderTask {
+    return {
+      purpose: `import from the peer ${this.#peering.name}`,
+      start: (wake) => {
+        this.#wake = wake
+        return () => {}
+      },
+      run: async (life) => {
+        try {
+          await this.#pass(life)
+        } catch (error) {
+          // Nobody knows which writes of a failed pass have taken effect.
+          this.#comparedAt = undefined
+          this.isApplied = false
+          if (!(error instanceof PeerError)) throw error
+          this.#fail(error)
+        }
+        await this.#workload.rest(life)
+        return this.#unfit.size > 0 ? unfitRetryMs : undefined
+      },
+    }
+  }
+
+  /** Never waits. Throws a `PeerError` if the peer exports too much. */
+  take(type: string, id: string, content: Buffer): void {
+    if (type === resourceTypes.service) this.#inbox.takeService(id, content)
+    else if (type === resourceTypes.list) this.#takeList(content)
+    else if (type === resourceTypes.roots) this.#pending.roots = content
+    else if (type === resourceTypes.addresses) this.#pending.addresses = content
+    this.#wake()
+  }
+
+  /** At once, because a list drops the messages that came before it, but not those that follow. */
+  #takeList(content: Buffer): void {
+    const { names = [] } = decode('Names', content)
+    this.#inbox.takeList(names)
+    this.names = names.filter((name) => this.#inbox.listed?.has(foldCase(name)))
+  }
+
+  async #pass(life: Cancellation): Promise<void> {
+    if (isDialer(this.#peering)) await this.#followRoute()
+    if (!this.#inbox.listed) return
+    const { registry, tools } = this.#links.ports
+    const batch = new ImportBatch(registry, this.#peering)
+    if (this.#comparedAt !== registry.state.restores) await this.#startOver(batch, life)
+    if (tools.clock.nowMs() >= this.#retryAtMs) {
+      for (const name of this.#unfit) this.#inbox.due.add(name)
+      this.#retryAtMs = tools.clock.nowMs() + unfitRetryMs - 1
+    }
+    const awaited = new Set(this.#links.get(this.#peering.name)?.awaited)
+    // A copy, so that a service that keeps changing cannot keep the pass from ending.
+    for (const name of Array.from(this.#inbox.due)) {
+      if (life.cancelled) return
+      this.#inbox.due.delete(name)
+      const isStored = await this.#importService(name, batch, life)
+      if (isStored && awaited.has(name)) batch.noteArrival(name)
+      if (batch.isFull && !life.cancelled) await batch.flush()
+    }
+    if (life.cancelled) return
+    await batch.flush()
+    for (const [name, reason] of batch.refused) this.#noteUnfit(name, `its changes are refused: ${reason}`)
+    this.isApplied = true
+  }
+
+  /** A dialer trusts the newest roots and tries the newest addresses, so that the link survives their rotation. */
+  async #followRoute(): Promise<void> {
+    const pending = this.#pending
+    this.#pending = {}
+    const roots = pending.roots && decode('TrustBundle', pending.roots).roots
+    const addresses = pending.addresses && decode('Names', pending.addresses).names
+    if (roots && areRoots(roots)) this.#route = { ...this.#route, roots }
+    if (addresses?.length && areAddresses(addresses)) this.#route = { ...this.#route, addresses }
+    const stored = this.#links.get(this.#peering.name)
+    if (stored && !sameContent(stored, { ...stored, ...this.#route })) await this.#change(this.#route)
+  }
+
+  /** Makes every service due that has rows, is listed or is awaited. */
+  async #startOver(batch: ImportBatch, life: Cancellation): Promise<void> {
+    const { registry } = this.#links.ports
+    const { name: peer } = this.#peering
+    const { restores } = registry.state
+    // A write of the previous stream may still be on its way through the log, and would undo what we compare with.
+    await batch.barrier()
+    if (this.#links.get(peer)?.isListAwaited) {
+      await sweepImports(registry, peer, life)
+      if (life.cancelled) return
+      await this.#change({ isListAwaited: false, awaited: [...(this.#inbox.listed ?? [])] })
+    }
+    await this.#workload.run(this.#markStoredServices())
+    for (const name of [...(this.#inbox.listed ?? []), ...(this.#links.get(peer)?.awaited ?? [])])
+      this.#inbox.due.add(name)
+    this.#known.clear()
+    this.#comparedAt = restores
+  }
+
+  *#markStoredServices(): Steps<void> {
+    const rows = this.#links.ports.registry.state.table(importTable).rows()
+    for (const { service } of rows.where('peer', this.#peering.name))
+      yield this.#inbox.due.add(foldCase(service.name))
+  }
+
+  /** Resolves with false if the rows of the service stay as they are, because nothing usable is known about it. */
+  async #importService(name: string, batch: ImportBatch, life: Cancellation): Promise<boolean> {
+    const message = this.#inbox.messageOf(name)
+    this.#unfit.delete(name)
+    const diff = message && (await this.#diff(name, message))
+    if (!diff) return false
+    const isGrowing = diff.added.length + diff.changed.length > 0
+    const room = isGrowing ? this.#room(batch) : { bytes: 0, reserveBytes: 0, limitBytes: 0 }
+    const { writes, unfit } = await this.#workload.run(planImport(diff, room))
+    for (const write of writes) {
+      if (batch.isFull && !life.cancelled) await batch.flush()
+      batch.add(name, write)
+    }
+    if (diff.known.size > 0) this.#known.set(name, diff.known)
+    else this.#known.delete(name)
+    this.problems.delete(name)
+    if (diff.skipped > 0)
+      this.#noteProblem(name, `${counted(diff.skipped, 'instance')} skipped, the first because ${diff.fault}`)
+    if (unfit > 0) {
+      const limit = `imports may take ${formatBytes(room.limitBytes)}, a quarter of the quota`
+      this.#noteUnfit(name, `no room for ${counted(unfit, 'instance')}; ${limit}`)
+    }
+    return true
+  }
+
+  async #diff(name: string, message: Buffer): Promise<ServiceDiff | undefined> {
+    const stored = this.#links.ports.registry.state.table(importTable).rows()
+    const rows = stored.where('service', atPeer(this.#peering.name, name))
+    try {
+      return await this.#workload.run(
+        diffService(message, { name, rows, known: this.#known.get(name) }, this.#place),
+      )
+    } catch (error) {
+      if (!(error instanceof PeerError)) throw error
+      this.#noteProblem(name, `it keeps its last instances, because ${error.message}`)
+      return undefined
+    }
+  }
+
+  #room(batch: ImportBatch): Room & { readonly limitBytes: number } {
+    const { registry, namespaces } = this.#links.ports
+    const own = namespaces.usageOf(registry.namespace ?? defaultNamespace)
+    const quotas = [own, namespaces.usageOf(defaultNamespace)].flatMap((each) => each ?? [])
+    const limitBytes = (own?.limitBytes ?? 0) * quotaShare
+    const ofImports = limitBytes - registry.state.table(importTable).rows().bytes
+    // Other records may have filled the registry. That must stop additions, but not replacements.
+    const ofRegistry = Math.max(0, Math.min(...quotas.map((each) => each.limitBytes - each.usedBytes)))
+    return {
+      bytes: Math.min(ofImports, ofRegistry) - batch.growth,
+      reserveBytes: limitBytes * reserveShare,
+      limitBytes,
+    }
+  }
+
+  #noteUnfit(name: string, problem: string): void {
+    this.#known.delete(name)
+    this.#unfit.add(name)
+    this.#noteProblem(name, problem)
+  }
+
+  #noteProblem(name: string, problem: string): void {
+    this.problems.set(name, `import of ${excerpt(name, 64)}: ${problem}`)
+  }
+
+  /** The secrets identify this stream's peer. After a deletion there or a new token, nothing of it may be written. */
+  async #change(patch: PeeringPatch): Promise<void> {
+    const { streamSecret, activeHash } = this.#peering
+    if (!(await this.#links.change(this.#peering, patch, { streamSecret, activeHash })))
+      throw new PeerError('ended', 'the peering has changed')
+  }
+}

@@ -1,0 +1,38 @@
+/** Two peered namespaces of one datacenter. Each sees the other's record, so they need no stream to learn of its end. */
+import { defaultNamespace } from '../../../base/rules/namespace.ts'
+import { statesOf, type Namespaces } from '../../../ports/namespaces.ts'
+import { isDialer, peeringTable, type Peering } from '../state/peerings.ts'
+
+/** Undefined if the namespace does not exist. */
+export function peeringsIn(namespaces: Namespaces, name = defaultNamespace): readonly Peering[] | undefined {
+  const registry = name === defaultNamespace ? namespaces.root : namespaces.others().get(name)
+  return registry?.state.table(peeringTable).rows().all()
+}
+
+export function countPeerings(namespaces: Namespaces): number {
+  const states = statesOf(namespaces.root.state, namespaces).values()
+  return states.reduce((sum, state) => sum + state.table(peeringTable).rows().size, 0)
+}
+
+/** Empty for a peer elsewhere. A restored copy of that peer has the same IDs, so only the secret proves a pair. */
+export function pairedNamespaceOf(namespaces: Namespaces, own: Peering): string {
+  const sharesSecret = (dialer: Peering, acceptor: Peering): boolean =>
+    dialer.peerId === acceptor.id && namespaces.root.hashOf(dialer.streamSecret) === acceptor.activeHash
+  const isOtherHalf = (other: Peering): boolean =>
+    isDialer(own) ? sharesSecret(own, other) : sharesSecret(other, own)
+  for (const [name, state] of statesOf(namespaces.root.state, namespaces))
+    if (state.table(peeringTable).rows().all().some(isOtherHalf)) return name
+  return ''
+}
+
+/**
+ * Deleting a review environment must page nobody, so its other halves go with it. A half with shared names stays,
+ * because those would silently become local names again.
+ */
+export function fateOfPair(namespaces: Namespaces, own: Peering): 'keep' | 'terminate' | 'delete' {
+  if (own.pairedNamespace === '') return 'keep'
+  const others = peeringsIn(namespaces, own.pairedNamespace)
+  if (!others) return own.sharedNames.length === 0 ? 'delete' : 'terminate'
+  const hasOtherHalf = others.some(({ id, peerId }) => id === own.peerId || peerId === own.id)
+  return hasOtherHalf ? 'keep' : 'terminate'
+}

@@ -1,0 +1,66 @@
+/** Why a call to or from a peer has failed. Pure. */
+import { ownText } from '../../../base/own-text.ts'
+import { printable } from '../../../base/syntax/printable.ts'
+
+/** From the least to the most telling. Of several servers, the one with the most telling failure explains a link. */
+export const causes = [
+  'unreachable',
+  'closed-port',
+  'not-leader',
+  'ended',
+  'unknown-peering',
+  'certificate',
+  'protocol',
+  'limit',
+  'denied',
+] as const
+
+export type Cause = (typeof causes)[number]
+
+export class PeerError extends Error {
+  override readonly name = 'PeerError'
+  readonly kind: Cause
+
+  constructor(kind: Cause, message: string) {
+    super(message)
+    this.kind = kind
+  }
+}
+
+export const asPeerError = (error: unknown): PeerError =>
+  error instanceof PeerError ? error : new PeerError('ended', (error as Error).message)
+
+/** The status with which the acceptor ends a gRPC call. */
+export interface CallStatus {
+  readonly code: number
+  readonly text: string
+}
+
+const codes = { denied: 7, limit: 8, elsewhere: 9, protocol: 12 } as const
+
+export const success: CallStatus = { code: 0, text: '' }
+
+/** After status 9, Consul dials again within milliseconds. After any other, it waits for up to 64 s. */
+export function statusOf({ kind, message }: PeerError): CallStatus {
+  const isOwnCode = kind === 'denied' || kind === 'limit' || kind === 'protocol'
+  return { code: isOwnCode ? codes[kind] : codes.elsewhere, text: message }
+}
+
+/** Consul answers an unknown peering with 3, 5 or 10, depending on its release and the call. */
+const kindsByCode: Readonly<Record<number, Cause>> = {
+  3: 'unknown-peering',
+  5: 'unknown-peering',
+  10: 'unknown-peering',
+  [codes.denied]: 'denied',
+  [codes.limit]: 'limit',
+  [codes.elsewhere]: 'not-leader',
+  [codes.protocol]: 'protocol',
+}
+
+export function errorOf({ code, text }: CallStatus): PeerError {
+  return new PeerError(kindsByCode[code] ?? 'ended', `the peer says: ${excerpt(text) || `status ${code}`}`)
+}
+
+/** Text of a peer, short and harmless enough for logs, alerts and terminals. */
+export const excerpt = (text: string, length = 200): string =>
+  ownText(printable(text.slice(0, length).toWellFormed()))

@@ -1,0 +1,36 @@
+import { parseFlag } from '../../base/syntax/parse-flag.ts'
+import { featureSettings } from '../../config/feature-settings.ts'
+import { setting } from '../../config/setting.ts'
+
+export const defaultPort = 8303
+
+export const peeringSettings = featureSettings({
+  name: 'peering',
+  title: 'Peering',
+  fields: {
+    isEnabled: setting('peering.enabled', {
+      kind: 'any',
+      defaultMeans: 'true',
+      help: 'If false, a server refuses tokens and `establish`, and neither listens for peers nor dials them. Imports stay',
+      example: 'false',
+      only: 'servers',
+      // Release 0.9.0 accepted any value here, and its configurations must still start.
+      convert(value, { warnings }, key): boolean {
+        const isEnabled = parseFlag(typeof value === 'string' ? value : JSON.stringify(value ?? true))
+        if (isEnabled === undefined)
+          warnings.push(`${key}: ${JSON.stringify(value)} is neither true nor false, so peering is disabled`)
+        return isEnabled ?? false
+      },
+    }),
+    port: setting('ports.peering', {
+      kind: 'number',
+      default: defaultPort,
+      min: -1,
+      max: 65_535,
+      zeroIsDefault: true,
+      help: 'Port on `bind_addr` where a server accepts peers. It is open only while a peering needs it; -1 refuses tokens',
+      example: '8503',
+      only: 'servers',
+    }),
+  },
+})

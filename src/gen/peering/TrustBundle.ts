@@ -1,0 +1,10 @@
+// Original file: proto/consul/peering.proto
+
+
+export interface TrustBundle {
+  'roots'?: (string)[];
+}
+
+export interface TrustBundle__Output {
+  'roots'?: (string)[];
+}
