@@ -59,6 +59,9 @@ test.each([
   ['web.service.dev.ns.consul', 'ns=dev'],
   ['web.service.dev.ns.east.dc.consul', 'dc=east&ns=dev'],
   ['web.service.ns.consul', 'dc=ns'],
+  ['web.service.east.peer.consul', 'peer=east'],
+  ['web.service.dev.ns.east.peer.consul', 'ns=dev&peer=east'],
+  ['web.service.peer.consul', 'dc=peer'],
 ])('%s is looked up with %s', async (host, query) => {
   const { address } = await agentWith({ [`GET /v1/health/service/web?${query}`]: [400, 'as expected'] })
   const pools = new ServicePools(new Client({ address, onProblem: () => {} }))

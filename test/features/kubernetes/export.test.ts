@@ -5,6 +5,7 @@ import { exportOf } from '../../../src/features/kubernetes/exports.ts'
 import { slices } from '../../../src/features/kubernetes/objects.ts'
 import { apiRequest } from '../../../src/ports/request.ts'
 import { aclWorld } from '../../support/acl-world.ts'
+import { imported, peersIn } from '../peering/reads/imports.ts'
 import { anEndpoint, aService, aSlice, type KubeObject } from './objects.ts'
 import { World } from './world.ts'
 
@@ -66,6 +67,18 @@ test('a service with the tag gets a Service whose endpoints follow who gets traf
   await world.pass(30_000, 1_000)
   expect(kube.writes).toHaveLength(writes)
   expect(world.instances('orders-default')).toEqual([])
+})
+
+test('the instances of a shared name are not exported', async () => {
+  const world = await World.start()
+  await register(world, 'orders-1')
+  world.agent({ exportNamespace: 'default' })
+  await world.inTime(() => endpoints(world) === '10.0.0.1:5000')
+  const peers = peersIn((command) => world.registry.write(command))
+  await peers.create('east')
+  await peers.put(imported('orders', 2, { Service: { Tags: ['k8s-export'] } }))
+  await peers.update('east', { sharedNames: ['orders'] })
+  await world.inTime(() => endpoints(world) === '')
 })
 
 test('a Service without instances keeps its address for ten minutes, also across a change of the writer', async () => {

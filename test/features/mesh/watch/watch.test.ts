@@ -377,7 +377,7 @@ test('an ingress gateway that gets no certificate for a new host says so, and it
   })
 })
 
-test('a terminating gateway has the subsets of its services, and leaves out those that it may not stand for', async () => {
+test('a terminating gateway has the subsets of its services without imports, and leaves out those that it may not stand for', async () => {
   register('exit', 'terminating-gateway')
   setAbsent('terminating-gateway/exit')
   agent.set(
@@ -396,7 +396,7 @@ test('a terminating gateway has the subsets of its services, and leaves out thos
   agent.set('/v1/config/service-resolver/db', { Kind: 'service-resolver', Subsets: { v2: { Filter: 'v2' } } })
   await settle()
   expect(seen.all).toHaveLength(1)
-  agent.set('/v1/health/service/db?filter=v2', [rowJson(2)])
+  agent.set('/v1/health/service/db?filter=v2', [rowJson(2), rowJson(3, 'passing', { PeerName: 'east' })])
   await settle()
   expect(seen.last().services.map(({ name }) => name)).toEqual(['db'])
   expect(seen.last().services[0]?.endpoints.get('v2')).toMatchObject([{ port: 2 }])
