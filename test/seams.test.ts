@@ -56,6 +56,8 @@ const shared: Readonly<Record<string, string>> = {
   'src/features/history/service-timeline.ts noChecks': 'empty for ever',
   'src/features/mesh/envoy/callers.ts steps': 'a pure function of a character',
   'src/features/mesh/xds/encode.ts types': 'parts of the protocol, by their names',
+  'src/features/peering/reads/instances.ts asImported': 'only weak maps, by the rows of one agent',
+  'src/features/peering/reads/instances.ts asShared': 'only weak maps, by the rows of one agent',
 }
 /** Each thread evaluates it anew. */
 const threadEntry = 'src/api/http/threads/thread.ts'

@@ -37,7 +37,7 @@ import type { TableRef } from './schema/table.ts'
 import type { CustomStore, StoreRef } from './schema/custom-store.ts'
 import { storeQueries, tableQueries, type StoreQueries, type TableQueries } from './schema/table-queries.ts'
 import { scopedQuery } from './scoped-query.ts'
-import { followShared, sharedOrLocal, type SharedNames } from './shared-names.ts'
+import { followShared, SharedOrLocal, SharedQueries } from './shared-names.ts'
 import { withLock, type KeyEdit, type KeyVersion, type VersionLimits } from './tables/key-versions.ts'
 import type { SessionTable } from './tables/session-table.ts'
 import type { ExpiringKeysReader } from './tables/expiring-keys.ts'
@@ -54,12 +54,13 @@ export class StateQueries {
   protected origin = 0
   readonly #current = (): Tables => this.tables
   readonly #declared: ReadonlyMap<string, unknown>
-  readonly #shared: SharedNames | undefined
+  readonly #shared: SharedQueries | undefined
 
   constructor(tables: Tables) {
     this.tables = tables
     this.schema = tables.schema
-    this.#shared = this.schema.tables.find(({ sharedNames }) => sharedNames)?.sharedNames
+    const shared = this.schema.tables.find(({ sharedNames }) => sharedNames)?.sharedNames
+    this.#shared = shared && new SharedQueries(this, shared, this.#current)
     this.#declared = new Map(this.schema.tables.map((each) => [each.name, tableQueries(each, this.#current)]))
   }
 
@@ -143,15 +144,15 @@ export class StateQueries {
 
   discovered(service: string): Query<readonly ServiceInstance[]> {
     const local = this.instances(service)
-    return this.#shared ? sharedOrLocal(this, this.#shared, service, local) : local
+    return this.#shared ? new SharedOrLocal(this.#shared, service, local) : local
   }
 
-  sharedNames(): Query<readonly string[]> {
+  sharedNames(): Query<ReadonlyMap<string, string>> {
     return (
-      this.#shared?.all(this) ?? {
+      this.#shared?.peers() ?? {
         key: 'no names',
         topics: [],
-        run: () => ({ index: emptyIndex, value: [] }),
+        run: () => ({ index: emptyIndex, value: new Map() }),
       }
     )
   }

@@ -187,8 +187,8 @@ export interface StateReader {
   instances(service: string): Query<readonly ServiceInstance[]>
   /** What a program finds under the name: a peer's instances while it is shared, whatever their health, or else `instances`. */
   discovered(service: string): Query<readonly ServiceInstance[]>
-  /** Case-folded and sorted. */
-  sharedNames(): Query<readonly string[]>
+  /** The peer of each shared name. The names are case-folded. */
+  sharedNames(): Query<ReadonlyMap<string, string>>
   /** The proxies of a service and its native instances, in the same order. */
   connectInstances(service: string): Query<readonly ServiceInstance[]>
   /** Its index only moves from format level 4. */

@@ -1,45 +1,107 @@
 /** Shared names: plain service names that a feature answers with the instances of a peer, in place of the catalog's. */
-import type { FollowedInstances, Answer, Followed, InstanceChange, Query, StateReader } from './reader.ts'
+import type {
+  Answer,
+  Followed,
+  FollowedInstances,
+  InstanceChange,
+  PeeringStatus,
+  Query,
+  StateReader,
+  Topic,
+} from './reader.ts'
 import type { ServiceInstance } from './records.ts'
+import type { Tables } from './tables/tables.ts'
+import { foldCase } from './topics.ts'
 
 type State = Pick<StateReader, 'table'>
 type Instances = readonly ServiceInstance[]
 
-/** Declared by one table. Whatever changes the result of `peerOf` must call `StateWriter.sharingChanged`. */
+/** Declared by one table. Whatever changes the result of `peers` must call `StateWriter.sharingChanged`. */
 export interface SharedNames {
-  /** Undefined unless the name is shared. It runs for every read of a service, so it must be fast. */
-  peerOf(state: State, service: string): string | undefined
+  /** The peer of each shared name. The names are case-folded. */
+  peers(state: State): Query<ReadonlyMap<string, string>>
   /** Its topics and its index also change when the name stops being shared with this peer. */
   instances(state: State, peer: string, service: string): Query<Instances>
-  /** Case-folded and sorted. */
-  all(state: State): Query<readonly string[]>
+}
+
+/** Finds the query of a shared name. Every read of a service asks several times, so results are kept until sharing changes. */
+export class SharedQueries {
+  readonly #state: State
+  readonly #declared: SharedNames
+  readonly #tables: () => Pick<Tables, 'sharingChangedAt'>
+  #peers: ReadonlyMap<string, string> = new Map()
+  readonly #queries = new Map<string, Query<Instances>>()
+  /** Weak, or the tables that a restore has replaced would stay in memory until the next read. */
+  readonly #readAt = new WeakMap<object, number>()
+
+  constructor(state: State, declared: SharedNames, tables: () => Pick<Tables, 'sharingChangedAt'>) {
+    this.#state = state
+    this.#declared = declared
+    this.#tables = tables
+  }
+
+  /** Undefined unless the name is shared now. */
+  of(service: string): Query<Instances> | undefined {
+    this.#refresh()
+    if (this.#peers.size === 0) return undefined
+    const name = foldCase(service)
+    const peer = this.#peers.get(name)
+    if (peer === undefined) return undefined
+    let query = this.#queries.get(name)
+    if (!query) this.#queries.set(name, (query = this.#declared.instances(this.#state, peer, name)))
+    return query
+  }
+
+  peers(): Query<ReadonlyMap<string, string>> {
+    return this.#declared.peers(this.#state)
+  }
+
+  #refresh(): void {
+    const tables = this.#tables()
+    if (this.#readAt.get(tables) === tables.sharingChangedAt) return
+    this.#readAt.set(tables, tables.sharingChangedAt)
+    this.#peers = this.peers().run().value
+    this.#queries.clear()
+  }
 }
 
 /**
- * Each method goes to the catalog or to the peer, whichever has the name at that moment. So a name that is not
- * shared has exactly the index and the topics of the catalog.
+ * Each method goes to the catalog or to the peer, whichever has the name at that moment. So a name that is not shared has
+ * exactly the index and the topics of the catalog.
+ *
+ * It is a class because V8 takes microseconds to create an object literal with a getter. A spread does not copy it.
  */
-export function sharedOrLocal(
-  state: State,
-  shared: SharedNames,
-  service: string,
-  local: Query<Instances>,
-): Query<Instances> {
-  let imported: { readonly peer: string; readonly query: Query<Instances> } | undefined
-  const current = (): Query<Instances> => {
-    const peer = shared.peerOf(state, service)
-    if (peer === undefined) return local
-    if (imported?.peer !== peer) imported = { peer, query: shared.instances(state, peer, service) }
-    return imported.query
+export class SharedOrLocal implements Query<Instances> {
+  readonly key: string
+  readonly #shared: SharedQueries
+  readonly #service: string
+  readonly #local: Query<Instances>
+
+  constructor(shared: SharedQueries, service: string, local: Query<Instances>) {
+    this.key = `discovered ${local.key}`
+    this.#shared = shared
+    this.#service = service
+    this.#local = local
   }
-  return {
-    key: `discovered ${local.key}`,
-    get topics() {
-      return current().topics
-    },
-    run: () => current().run(),
-    prepare: () => current().prepare?.(),
-    peering: () => current().peering?.(),
+
+  get topics(): readonly Topic[] {
+    return this.#current().topics
+  }
+
+  run(): Answer<Instances> {
+    return this.#current().run()
+  }
+
+  prepare(): Iterable<unknown> | undefined {
+    return this.#current().prepare?.()
+  }
+
+  peering(): PeeringStatus | undefined {
+    return this.#current().peering?.()
+  }
+
+  #current(): Query<Instances> {
+    return this.#shared.of(this.#service) ?? this.#local
   }
 }
 

@@ -29,8 +29,10 @@ export class StateDirectory implements LocalDirectory {
 
   instances(service: string): ReturnType<LocalDirectory['instances']> {
     const query = this.#state.discovered(service)
-    if (!query.peering?.()?.isAwaited) return this.#whenPrepared(query)
-    return { key: query.key, topics: query.topics, run: () => ({ index: 1, value: pending }) }
+    const { key, topics } = query
+    if (query.peering?.()?.isAwaited) return { key, topics, run: () => ({ index: 1, value: pending }) }
+    // Other directories copy the query, which its own methods would not survive.
+    return this.#whenPrepared({ key, topics, run: () => query.run(), prepare: () => query.prepare?.() })
   }
 
   node(name: string): ReturnType<StateReader['node']> {

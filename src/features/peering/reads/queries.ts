@@ -11,7 +11,7 @@ type State = Pick<StateReader, 'table'>
 type Rows = readonly ImportedInstance[]
 type Instances = readonly ServiceInstance[]
 
-const noRows: Rows = []
+const noRows: readonly ImportedInstance[] = []
 
 /** Sorted by node, then by service ID. */
 export function importedInstances(

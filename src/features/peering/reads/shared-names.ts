@@ -1,25 +1,17 @@
 /** How the tables of peering answer shared names in place of the catalog. Pure. */
 import type { RecordChange, StateWriter } from '../../../state/schema/table.ts'
 import type { SharedNames } from '../../../state/shared-names.ts'
-import { foldCase } from '../../../state/topics.ts'
 import { peeringTable, type Peering } from '../state/peerings.ts'
 import { asShared } from './instances.ts'
 import { importedInstances } from './queries.ts'
 
 /** Neither the state of the peering nor anybody's health plays a part: dev must never fall back to another environment. */
 export const sharedNames: SharedNames = {
-  peerOf(state, service) {
-    const rows = state.table(peeringTable).rows()
-    return rows.size === 0 ? undefined : rows.where('shared', foldCase(service))[0]?.name
-  },
+  peers: (state) =>
+    state.table(peeringTable).select('shared names', (rows) => {
+      return new Map(rows.all().flatMap((peering) => peering.sharedNames.map((name) => [name, peering.name])))
+    }),
   instances: (state, peer, service) => importedInstances(state, peer, service, asShared),
-  all: (state) =>
-    state.table(peeringTable).select('shared names', (rows) =>
-      rows
-        .all()
-        .flatMap((each) => each.sharedNames)
-        .toSorted(),
-    ),
 }
 
 /**
