@@ -72,19 +72,20 @@ function peerRows(group: ConditionGroup, viewer: Authorizer | undefined): readon
   if (severity !== 'action' || !seesPeers(viewer)) return []
   const rows = nodes
     .flatMap(({ peers = [] }) => peers)
-    .map(({ peer, namespace, message }) =>
-      recordOf({
+    .map(({ peer, namespace, message }) => ({
+      ...recordOf({
         ...nowhere,
         ...noLabels,
         ...healthOfNode,
         ...noCheck,
         checkId: peerCheckId(code, peer),
         checkName: `${code} for peer ${peer}`,
-        output: message,
         instances: 1,
         ...(namespace && { namespace }),
       }),
-    )
+      // The report has limited it already, and `recordOf` would cut off the remedy.
+      output: message,
+    }))
   return [...new Map(rows.map((row) => [failureKey(row), { row, group }])).values()]
 }
 
