@@ -43,7 +43,8 @@ Both:
   --receipts=N     servers remember only so many writes, whatever the seed has drawn
   --mutation=NAME  plant a bug of test/cluster-sim/mutations.ts
 
-With TEST_NAMESPACE=dev in the environment, all agents have that default_namespace.`
+With TEST_NAMESPACE=dev in the environment, all agents have that default_namespace.
+With TEST_PEERING=1, the cluster of each seed is peered with another one, and with a namespace.`
 
 const [text, flag] = [{ type: 'string' }, { type: 'boolean', default: false }] as const
 const options = {

@@ -1,6 +1,6 @@
 /** What a seed decides before its run: the settings, a few kinds of operations, and the steps. */
 import { Dice } from '../model/run/dice.ts'
-import { testNamespace } from '../support/test-namespace.ts'
+import { testNamespace, testPeering } from '../support/test-namespace.ts'
 import { operations, type OperationName, type Parameters } from './operations/operations.ts'
 import { releaseOperations } from './operations/releases.ts'
 import { slowLinkOperations } from './operations/slow-link.ts'
@@ -53,7 +53,17 @@ export function planOf(seed: number, receipts?: number): Plan {
   if (settings.oldRelease !== 'none') mayAdd('downgrade')
   if (settings.oldRelease !== 'none' || settings.holdsFormatLevel) mayAdd('finish-upgrade')
   if (settings.servers > 1 && dice.chance(0.4)) mayAdd('slow-link')
-  return inNamespace({ seed, settings, steps: steps.toSorted((a, b) => a.atMs - b.atMs) }, testNamespace)
+  const plan = inNamespace(
+    { seed, settings, steps: steps.toSorted((a, b) => a.atMs - b.atMs) },
+    testNamespace,
+  )
+  return testPeering ? withPeers(plan) : plan
+}
+
+/** Peering needs the newest format level, so only client agents may keep the last release. */
+export function withPeers(plan: Plan): Plan {
+  const oldRelease = plan.settings.oldRelease === 'none' ? 'none' : 'clients'
+  return { ...plan, settings: { ...plan.settings, isPeered: true, holdsFormatLevel: false, oldRelease } }
 }
 
 /** The format levels that a plan may hold are too low for namespaces. */

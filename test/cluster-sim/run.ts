@@ -27,6 +27,7 @@ import { Database } from './users/database/database.ts'
 import { callDuringFailover } from './users/failover.ts'
 import { Keys } from './users/keys.ts'
 import { handoverMs, Lock } from './users/locks.ts'
+import { Peers } from './users/peers.ts'
 import { Programs } from './users/programs.ts'
 import { Receiver } from './users/receiver.ts'
 import { Removals } from './users/removals.ts'
@@ -60,6 +61,7 @@ export class Run {
   readonly removals = new Removals(this)
   readonly database = new Database(this)
   readonly neighbour = new Neighbour(this)
+  readonly peers: Peers
   readonly keys: Keys
   readonly store: StoreClients
   readonly programs: Programs
@@ -94,6 +96,7 @@ export class Run {
     world.addMachine(outside.address)
     this.cluster = new Cluster(this)
     this.disruptions = new Disruptions(this.cluster)
+    this.peers = new Peers(this)
     this.keys = new Keys(this)
     this.store = new StoreClients(this)
     this.programs = new Programs(this)
@@ -237,10 +240,12 @@ export class Run {
     watchConditions(this)
     watchClocks(this)
     this.store.start()
+    if (this.settings.isPeered) this.peers.start()
     if (this.#isScored) keepScores(this)
     await Promise.all(this.#steps.map((step) => this.#take(step)))
     await this.world.sleep(Math.max(0, this.disruptions.overAtMs - this.world.nowMs))
     this.tell('all faults are over')
+    if (this.settings.isPeered) await this.peers.settle()
     await Promise.all([
       this.#converge(),
       this.world.sleep(this.settings.hasLocks ? handoverMs + 10_000 : observationMs),
@@ -259,6 +264,7 @@ export class Run {
     if (isFault && this.#isExclusive) return
     if (isFault) this.#runningFaults++
     if (isFault) void callDuringFailover(this)
+    if (isFault && this.settings.isPeered) void this.peers.cutSometimes()
     let action: Action | undefined
     const deadline = setTimeout(async () => {
       this.giveUp(`the step ${step.type} does not end: ${await differenceIn(this)}`)

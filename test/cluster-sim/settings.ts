@@ -50,6 +50,8 @@ export interface Settings {
   readonly expectsNoMessage: boolean
   /** The `default_namespace` of all agents. No seed draws one. */
   readonly namespace: string | undefined
+  /** The cluster is peered with an independent one, and with a namespace. No seed draws it. */
+  readonly isPeered: boolean
 }
 
 /** The shrinker moves towards these, and a story names only the others. */
@@ -83,6 +85,7 @@ export const plainSettings: Settings = {
   idleClients: 0,
   expectsNoMessage: false,
   namespace: undefined,
+  isPeered: false,
 }
 
 export function drawSettings(dice: Dice): Settings {

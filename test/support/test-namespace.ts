@@ -1,8 +1,12 @@
 /** `TEST_NAMESPACE=dev` runs existing tests inside that namespace, which must behave like a cluster of its own. */
 export const testNamespace = process.env['TEST_NAMESPACE'] || undefined
 
+/** `TEST_PEERING=1` gives the cluster of each simulated run two peers. */
+export const testPeering = Boolean(process.env['TEST_PEERING'])
+
 /** For a command that repeats a run. */
-export const environmentPrefix = testNamespace ? `TEST_NAMESPACE=${testNamespace} ` : ''
+export const environmentPrefix =
+  (testNamespace ? `TEST_NAMESPACE=${testNamespace} ` : '') + (testPeering ? 'TEST_PEERING=1 ' : '')
 
 /** The rules of a policy, for that namespace alone. Undefined means `default`. */
 export const rulesIn = (namespace: string | undefined, rules: string): string =>

@@ -47,6 +47,7 @@ export async function setUp(run: Run): Promise<void> {
   await run.until(setUpMs, () => programs.instances.every(({ hasPassed }) => hasPassed))
   if (settings.hasLocks) for (const client of clients) void contend(run, client)
   await run.until(setUpMs, () => !settings.hasLocks || run.lock.holder !== undefined)
+  if (settings.isPeered) await run.peers.setUp()
   await run.backups.take(cluster.anyHost())
   for (const host of [...servers, ...clients]) followAnswers(run, host)
   clearTimeout(deadline)

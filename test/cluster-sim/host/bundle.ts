@@ -25,6 +25,7 @@ const substitutes: Readonly<Record<string, string>> = {
   'src/base/invariant.ts': 'simulated:invariant',
   'src/base/node-internals/check.ts': 'simulated:node-internals',
   'src/base/tls/self-check.ts': 'simulated:self-check',
+  'src/features/peering/transport/grpc.ts': 'simulated:peering-transport',
 }
 
 /** `edit` and `sources` apply to the current release. */

@@ -12,6 +12,10 @@ const lastingConditions = ['notifications-skipped', 'diverged-files', 'damaged-f
 const leafConditions = ['mesh-leaf-not-valid', 'mesh-leaf-expiring']
 const alive = 1
 
+/** This condition ends only when the stream has lasted a minute. */
+const isRecovering = (code: string, message: string): boolean =>
+  code === 'peering-down' && message.includes('is connected')
+
 /** The first difference. */
 export async function differenceIn(run: Run): Promise<string | undefined> {
   const { cluster } = run
@@ -24,6 +28,8 @@ export async function differenceIn(run: Run): Promise<string | undefined> {
       (await inConditions(run, host))
     if (difference) return `at ${host.name}, ${difference}`
   }
+  const ofPeers = run.settings.isPeered && (await run.peers.difference())
+  if (ofPeers) return ofPeers
   if (await cluster.isHealthy()) return undefined
   const members = (await cluster.raftServers())?.map(
     ({ Address, Voter }) => `${Address}${Voter ? '' : ' without a vote'}`,
@@ -107,7 +113,8 @@ async function inConditions(run: Run, host: Host): Promise<string | undefined> {
   // Client agents follow the rebuilt servers, and report that for an hour.
   const reportable = [...leafConditions, ...(run.hasHappened('rebuild') ? ['cluster-changed'] : [])]
   const [remaining] = Object.entries((await host.conditions()) ?? {}).filter(
-    ([code]) => !lasting.includes(code) && !reportable.includes(code),
+    ([code, message]) =>
+      !lasting.includes(code) && !reportable.includes(code) && !isRecovering(code, message),
   )
   if (remaining) return `the condition ${remaining[0]} remains: ${remaining[1].slice(0, 200)}`
   const codes = host.isServer ? [] : await reportedFor(host)

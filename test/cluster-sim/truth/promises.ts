@@ -35,7 +35,8 @@ export const promises = {
   'has-condition': 'An agent that cannot do its job has a condition, and the leader knows it.',
   'true-time': 'Only a wrong clock counts as one. Its server hands over, and ends no timed record early.',
   'next-step': 'After a mistake in a recovery, an agent that refuses to work names the next step.',
-  converges: 'After healing, members, voters, nodes and readers agree, and no condition remains.',
+  'imports-stay': 'An imported service whose exporter always had instances is never empty.',
+  converges: 'After healing, members, voters, nodes, readers and peers agree, and no condition remains.',
 }
 
 export type PromiseName = keyof typeof promises

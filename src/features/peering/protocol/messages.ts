@@ -1,6 +1,7 @@
 /** Encodes and decodes the messages of `proto/consul/peering.proto`. Pure. */
 import { fileURLToPath } from 'node:url'
 import protobuf from 'protobufjs'
+import type { ProtoGrpcType } from '../../../gen/peering.ts'
 import type { Frame } from '../../../gen/peering/Frame.ts'
 import type { Names } from '../../../gen/peering/Names.ts'
 import type { SecretReply } from '../../../gen/peering/SecretReply.ts'
@@ -51,12 +52,10 @@ const valuesMax: Readonly<Record<keyof Messages, number>> = {
   Instance: 8_192,
 }
 
-const types = new Map(
-  Object.keys(valuesMax).map((name) => [
-    name,
-    root.lookupType(name === 'Instance' ? 'subscribe.Instance' : `peering.${name}`),
-  ]),
-)
+const lookUp = (name: keyof ProtoGrpcType['peering'] | 'Instance'): protobuf.Type =>
+  root.lookupType(name === 'Instance' ? 'subscribe.Instance' : `peering.${name}`)
+
+const types = new Map((Object.keys(valuesMax) as (keyof Messages)[]).map((name) => [name, lookUp(name)]))
 
 const typeOf = (name: keyof Messages): protobuf.Type => types.get(name) as protobuf.Type
 

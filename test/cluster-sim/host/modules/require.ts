@@ -13,6 +13,7 @@ import { pureCrypto, simulatedCrypto } from './crypto.ts'
 import { subscribe, unsubscribe } from './diagnostics-channel.ts'
 import { simulatedInvariant } from './invariant.ts'
 import { simulatedOs } from './os.ts'
+import { acceptCall, openCall } from './peering-transport.ts'
 import { processLocal } from './process-local.ts'
 import { processWith } from './process.ts'
 import { restrict } from './restrict.ts'
@@ -73,6 +74,7 @@ const loaded = new Map<string, object>([
   ['simulated:resolver-process', { startResolver }],
   ['simulated:invariant', simulatedInvariant],
   ['simulated:node-internals', { checkNodeInternals: () => [] }],
+  ['simulated:peering-transport', { acceptCall, openCall }],
   // A new root of the mesh is tried in a TLS handshake.
   ['simulated:self-check', { handshakeWithItself: async () => ({}) }],
 ])
