@@ -19,12 +19,13 @@ import { createServer } from 'node:http'
 import { ourBundle } from './bundles.ts'
 import { BenchCluster } from './clusters.ts'
 import { Datacenter } from './datacenter/datacenter.ts'
-import { probeTurns, withLoad } from './datacenter/load.ts'
+import { withLoad } from './datacenter/load.ts'
 import { phases, settle, type Rows } from './datacenter/phases.ts'
 import { createTokens, net, receiverPort, setUps, type SetUp } from './datacenter/set-ups.ts'
 import { option, textOption } from './option.ts'
 import { inOwnNetwork } from './own-network.ts'
 import { titleOf } from './products.ts'
+import { probeTurns } from './turns.ts'
 
 const size = option('hosts', 1_000)
 
