@@ -296,4 +296,22 @@ export const mutations: Readonly<Record<string, Mutation>> = {
     replace: `if (known) return root.directory`,
     effect: 'DNS answers for a namespace with the instances of default.',
   },
+  'new-stream-clears-imports': {
+    file: 'src/features/peering/core/inbox.ts',
+    find: `? this.#messages.get(name) : noInstances`,
+    replace: `? (this.#messages.get(name) ?? noInstances) : noInstances`,
+    effect: "After each reconnection, a peer's services are empty until their messages arrive.",
+  },
+  'withdrawal-during-outage-missed': {
+    file: 'src/features/peering/link/importer.ts',
+    find: `    await this.#workload.run(this.#markStoredServices())\n`,
+    replace: ``,
+    effect: 'A service whose export is withdrawn while the link is down stays imported for good.',
+  },
+  'dialer-gives-up': {
+    file: 'src/features/peering/link/dialer.ts',
+    find: `if (outcome.lastedMs > 0) failures.clear()`,
+    replace: `if (outcome.lastedMs > 0) return`,
+    effect: 'A peering stays down after its stream has broken, until the dialer gets another leader.',
+  },
 }

@@ -30,6 +30,7 @@ interface Row {
 
 interface Peering {
   readonly State: string
+  readonly PeerServerAddresses?: readonly string[]
   readonly Exports: readonly string[]
   readonly StreamStatus: { readonly LastError?: string }
 }
@@ -167,9 +168,13 @@ export class Peers {
   async #peerAgainAfterLosses(pair: readonly [Side, Side]): Promise<void> {
     const run = this.#run
     for (; ; await run.world.sleep(10_000)) {
-      if (!run.hasHappened('rebuild') && !run.hasHappened('recover-with-peers')) continue
       const peering = await read<Peering>(pair[1], `peering/${pair[0].name}`)
-      if (peering && peering.State !== 'ACTIVE') await this.#connect(pair)
+      if (!peering || peering.State === 'ACTIVE') continue
+      const hasLostState = run.hasHappened('rebuild') || run.hasHappened('recover-with-peers')
+      const knowsServer = run.cluster.servers.some(({ address }) =>
+        peering.PeerServerAddresses?.includes(`${address}:8303`),
+      )
+      if (hasLostState || (pair[1].name === 'partner' && !knowsServer)) await this.#connect(pair)
     }
   }
 

@@ -33,9 +33,7 @@ export function importRow(bytes: Buffer, name: string, place: ImportPlace): Impo
   if (foldCase(service.name) !== name) throw invalid(`it belongs to "${excerpt(service.name, 64)}"`)
   if (![node.name, service.name, service.id].every(isName))
     throw invalid(`a name has a control character, or more than ${nameLengthMax} characters`)
-  const numbers = [service.port, service.weights.passing, service.weights.warning]
-  if (!numbers.every((each) => each >= 0 && each <= 65_535))
-    throw invalid('its port or a weight is not between 0 and 65535')
+  if (!hasValidNumbers(Service)) throw invalid('its port or a weight is not between 0 and 65535')
   const row: ImportData = {
     peer: place.peer,
     datacenter: Node?.Datacenter ?? '',
@@ -51,12 +49,16 @@ export function importRow(bytes: Buffer, name: string, place: ImportPlace): Impo
 
 const isName = (name: string): boolean => name.length <= nameLengthMax && !/\p{Cc}/u.test(name)
 
+/** `readService` would turn any other into 0. A negative port is valid, because some frameworks register -1 for none. */
+function hasValidNumbers(sent: Instance['Service']): boolean {
+  const { Passing = 0, Warning = 0 } = sent?.Weights ?? {}
+  return Math.min(Passing, Warning) >= 0 && Math.max(Passing, Warning, sent?.Port ?? 0) <= 65_535
+}
+
 function serviceOf(sent: Instance['Service']): ServiceData | undefined {
   const { 'consul-virtual': _ofMesh, ...tagged } = sent?.TaggedAddresses ?? {}
   return readService({
     ...sent,
-    // Some frameworks register -1 for none.
-    Port: Math.max(0, sent?.Port ?? 0),
     TaggedAddresses: Object.keys(tagged).length > 0 ? tagged : undefined,
     Proxy: undefined,
     Connect: undefined,

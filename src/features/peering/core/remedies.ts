@@ -5,7 +5,7 @@ const newToken = "run 'peering generate-token' at the peer, and 'peering establi
 
 const remedies: Readonly<Record<Cause, string>> = {
   unreachable: 'check the route to that address, and that firewalls allow its port',
-  'closed-port': `the port is closed, so the peer's servers are down, or have deleted the peering, or a firewall blocks it; if it was deleted, ${newToken}`,
+  'closed-port': `the port is closed, so the peer's servers are down or were replaced, or have deleted the peering, or a firewall blocks it; if they will not return, ${newToken}`,
   'not-leader':
     'none of these servers leads the peer; check its leader, and that its addresses include all servers',
   ended: 'it is dialed again every few seconds',

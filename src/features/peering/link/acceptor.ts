@@ -4,7 +4,7 @@ import { leaderMoved } from '../../../server/registry.ts'
 import { explainEnd } from '../core/remedies.ts'
 import { Channel, strangerBytesMax } from '../protocol/channel.ts'
 import { decode, encode, methods } from '../protocol/messages.ts'
-import { excerpt, PeerError, statusOf, success } from '../protocol/peer-error.ts'
+import { excerpt, notLeader, PeerError, statusOf, success } from '../protocol/peer-error.ts'
 import type { Peering } from '../state/peerings.ts'
 import { acceptCall } from '../transport/grpc.ts'
 import type { IncomingCall } from '../transport/transport.ts'
@@ -12,8 +12,6 @@ import type { Acceptor, Hub } from './hub.ts'
 import { Session } from './session.ts'
 
 const denied = (): PeerError => new PeerError('denied', 'the secret is wrong')
-/** A dialer then tries its next address, so a follower forwards nothing. */
-const notLeader = (): PeerError => new PeerError('not-leader', 'this server is not the leader')
 
 /** Calls `onAdmitted` when the caller has presented the secret of a stream. */
 export function acceptPeer(socket: Socket, hub: Hub, onAdmitted: () => void): void {
@@ -37,7 +35,8 @@ async function serve(call: IncomingCall, hub: Hub, onAdmitted: () => void): Prom
   const channel = new Channel(call)
   const first = await channel.receive(strangerBytesMax)
   const { links } = hub.acceptorOf(call.serverName) ?? {}
-  if (!links?.isLeading) throw notLeader()
+  // A dialer then tries another address, so a follower forwards nothing.
+  if (!links?.isLeading) throw notLeader(hub.addresses({ isLeader: true })[0])
   // A deposed leader would accept a secret that has been replaced, and refuse its successor.
   await links.ports.registry.readBarrier('default')
   const acceptor = hub.acceptorOf(call.serverName)

@@ -7,10 +7,10 @@ import { parseAddress, type Address } from '../../../base/net/address.ts'
 import { pause } from '../../../base/pause.ts'
 import { withTimeout } from '../../../base/timeout.ts'
 import { explainFailures } from '../core/remedies.ts'
-import { addressesOf, fieldLengthMax, type Token } from '../core/token.ts'
+import { addressesOf, fieldLengthMax, isAddress, type Token } from '../core/token.ts'
 import { Channel, strangerBytesMax } from '../protocol/channel.ts'
 import { decode, encode, methods } from '../protocol/messages.ts'
-import { asPeerError, PeerError, success } from '../protocol/peer-error.ts'
+import { asPeerError, leaderHintIn, PeerError, success } from '../protocol/peer-error.ts'
 import type { Peering } from '../state/peerings.ts'
 import { openCall } from '../transport/grpc.ts'
 import type { CallTarget } from '../transport/transport.ts'
@@ -116,17 +116,28 @@ export async function keepDialing(links: Links, link: Link): Promise<void> {
   while (!isOver()) {
     // The roots and addresses may have changed since the last round.
     const peering = links.get(link.peering.name) ?? link.peering
-    const addresses = addressesOf(peering)
-    for (const address of failures.keys()) if (!addresses.includes(address)) failures.delete(address)
+    const addresses = new Set(currentAddresses(links, peering))
+    const countMax = addresses.size + 1
+    for (const address of failures.keys()) if (!addresses.has(address)) failures.delete(address)
     for (const address of addresses) {
       if (isOver()) return
-      const { error, lastedMs } = await runStream(links, link, address)
-      if (lastedMs >= stableStreamMs) outageSinceMs = clock.nowMs()
-      if (lastedMs > 0) failures.clear()
-      link.lastError = explainFailures(failures.set(address, withoutSecret(error, peering.streamSecret)))
+      const outcome = await runStream(links, link, address)
+      const error = withoutSecret(outcome.error, peering.streamSecret)
+      if (outcome.lastedMs >= stableStreamMs) outageSinceMs = clock.nowMs()
+      if (outcome.lastedMs > 0) failures.clear()
+      link.lastError = explainFailures(failures.set(address, error))
+      // The leader may have joined while the link was down. Only its stream would bring us its address.
+      const hint = peering.manualAddresses.length === 0 && addresses.size < countMax && leaderHintIn(error)
+      if (hint && isAddress(hint)) addresses.add(hint)
     }
     await pause(clock, roundDelayMs(clock.nowMs() - outageSinceMs), link.life)
   }
+}
+
+/** A namespace of our own datacenter stays reachable although all servers have been replaced, or got new addresses. */
+function currentAddresses({ hub }: Links, peering: Peering): readonly string[] {
+  const addresses = peering.pairedNamespace === '' ? peering.addresses : hub.addresses({ isLeader: true })
+  return addressesOf({ ...peering, addresses })
 }
 
 interface Outcome {

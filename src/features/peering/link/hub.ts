@@ -87,9 +87,11 @@ export class Hub {
     return this.#acceptors().find(({ peering }) => serverNameOf(peering.id) === serverName)
   }
 
-  /** Where peers reach the servers of this datacenter. */
-  addresses(): readonly string[] {
-    return this.#namespaces.root.raft().servers.flatMap(({ node, address }) => {
+  /** Where peers reach the servers of this datacenter, or only the leader. */
+  addresses({ isLeader } = { isLeader: false }): readonly string[] {
+    const { servers } = this.#namespaces.root.raft()
+    return servers.flatMap(({ node, address, leader }) => {
+      if (isLeader && !leader) return []
       const port = Number(this.#pool?.member(node)?.tags[portTag] ?? defaultPort)
       const host = parseAddress(address, 0)?.host
       return host && port > 0 ? formatAddress({ host, port }) : []

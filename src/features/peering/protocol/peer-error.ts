@@ -61,6 +61,16 @@ export function errorOf({ code, text }: CallStatus): PeerError {
   return new PeerError(kindsByCode[code] ?? 'ended', `the peer says: ${excerpt(text) || `status ${code}`}`)
 }
 
+/** Consul's own hint names its RPC port, which no peer can dial, so ours is a part of the text. */
+export const notLeader = (leaderAddress?: string): PeerError =>
+  new PeerError(
+    'not-leader',
+    `this server is not the leader${leaderAddress ? `, which is at ${leaderAddress}` : ''}`,
+  )
+
+export const leaderHintIn = ({ kind, message }: PeerError): string | undefined =>
+  kind === 'not-leader' ? /, which is at (\S+)$/.exec(message)?.[1] : undefined
+
 /** Text of a peer, short and harmless enough for logs, alerts and terminals. */
 export const excerpt = (text: string, length = 200): string =>
   ownText(printable(text.slice(0, length).toWellFormed()))
