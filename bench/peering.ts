@@ -39,7 +39,13 @@ const nodeOf = (number: number): string => `host-${number % 100}`
 const checkOf = (service: string, number: number, Status: string): object => ({
   Check: {
     Verb: 'set',
-    Check: { Node: nodeOf(number), CheckID: `${service}-${number}`, ServiceID: `${service}-${number}`, Name: 'ready', Status },
+    Check: {
+      Node: nodeOf(number),
+      CheckID: `${service}-${number}`,
+      ServiceID: `${service}-${number}`,
+      Name: 'ready',
+      Status,
+    },
   },
 })
 
@@ -48,11 +54,17 @@ async function register({ api }: BenchAgent, service: string, count: number): Pr
     Node: { Verb: 'set', Node: { Node: nodeOf(number), Address: `10.0.0.${number + 1}` } },
   }))
   const rest = Array.from({ length: count }, (_, number) => {
-    const Service = { ID: `${service}-${number}`, Service: service, Port: 1_024 + number, Meta: { version: '1.0' } }
+    const Service = {
+      ID: `${service}-${number}`,
+      Service: service,
+      Port: 1_024 + number,
+      Meta: { version: '1.0' },
+    }
     return [{ Service: { Verb: 'set', Node: nodeOf(number), Service } }, checkOf(service, number, 'passing')]
   })
   const operations = [...nodes, ...rest.flat()]
-  for (let at = 0; at < operations.length; at += 64) await send(api, 'PUT', 'txn', operations.slice(at, at + 64))
+  for (let at = 0; at < operations.length; at += 64)
+    await send(api, 'PUT', 'txn', operations.slice(at, at + 64))
 }
 
 async function exportServices({ api }: BenchAgent, names: readonly string[]): Promise<void> {
@@ -61,9 +73,14 @@ async function exportServices({ api }: BenchAgent, names: readonly string[]): Pr
 }
 
 /** Resolves when a blocking query finds so many imports. The filter keeps the answers of a large service short. */
-async function untilImported(reader: BenchAgent, service: string, filter: string, count: number): Promise<void> {
+async function untilImported(
+  reader: BenchAgent,
+  service: string,
+  filter: string,
+  count: number,
+): Promise<void> {
   const untilMs = performance.now() + patienceMs
-  for (let index = '0'; performance.now() < untilMs; ) {
+  for (let index = '0'; performance.now() < untilMs;) {
     const query = `peer=exporter&index=${index}&wait=2s&filter=${encodeURIComponent(filter)}`
     const reply = await reader.api.request('GET', `/v1/health/service/${service}`, { query })
     if (reply.status === 200 && (JSON.parse(reply.body.toString()) as unknown[]).length === count) return
@@ -111,14 +128,20 @@ async function failoverMs(pair: Pair, side: BenchCluster): Promise<number> {
     ({ servers }) => servers.find((server) => server !== victim) as BenchAgent,
   ) as [BenchAgent, BenchAgent]
   const change = async (status: string): Promise<void> => {
-    await eventually('the write', () => send(writer.api, 'PUT', 'txn', [checkOf('small', 0, status)]), patienceMs)
+    await eventually(
+      'the write',
+      () => send(writer.api, 'PUT', 'txn', [checkOf('small', 0, status)]),
+      patienceMs,
+    )
     await untilImported(reader, 'small', statusFilter('small'), Number(status === 'critical'))
   }
   const tookMs = await elapsedMs(() => side.kill(victim).then(() => change('critical')))
   side.startAgent(victim)
   await change('passing')
   const health = async (): Promise<boolean> =>
-    (await send((await side.leader()).api, 'GET', 'operator/autopilot/health')).includes('"FailureTolerance":1')
+    (await send((await side.leader()).api, 'GET', 'operator/autopilot/health')).includes(
+      '"FailureTolerance":1',
+    )
   await eventually('the server has returned', health, patienceMs)
   return tookMs
 }
@@ -126,7 +149,9 @@ async function failoverMs(pair: Pair, side: BenchCluster): Promise<number> {
 async function peer({ exporter, importer }: Pair): Promise<void> {
   const [acceptor, dialer] = await Promise.all([exporter.leader(), importer.leader()])
   await eventually('the clusters are peered', async () => {
-    const token = JSON.parse(await send(acceptor.api, 'POST', 'peering/token', { PeerName: 'importer' })) as object
+    const token = JSON.parse(
+      await send(acceptor.api, 'POST', 'peering/token', { PeerName: 'importer' }),
+    ) as object
     return send(dialer.api, 'POST', 'peering/establish', { PeerName: 'exporter', ...token })
   })
   await register(acceptor, 'small', 3)
@@ -157,7 +182,9 @@ async function measure(product: Product, pair: Pair): Promise<Record<string, str
   const large = await changeDelayMs(pair, 'large')
   const rows = {
     'A change reaches the peer': ms(small),
-    "Changes flow again after the death of the exporter's / the importer's leader": failovers.map(seconds).join(' / '),
+    "Changes flow again after the death of the exporter's / the importer's leader": failovers
+      .map(seconds)
+      .join(' / '),
     [`First import of ${instances} instances`]: seconds(firstImport),
     'A change among them reaches the peer': ms(large),
     'Longest turn of the event loop meanwhile': isOurs(product) ? longestTurnSince(beganAtMs) : '',
@@ -172,7 +199,8 @@ async function importMore(writer: BenchAgent, reader: BenchAgent): Promise<void>
   const more = Array.from({ length: 9 }, (_, at) => `more-${at}`)
   for (const service of more) await register(writer, service, instances)
   await exportServices(writer, ['small', 'large', ...more])
-  for (const service of more) await untilImported(reader, service, `Service.ID == "${service}-${instances - 1}"`, 1)
+  for (const service of more)
+    await untilImported(reader, service, `Service.ID == "${service}-${instances - 1}"`, 1)
 }
 
 probeTurns()

@@ -33,5 +33,6 @@ export const allowedSkips: readonly AllowedSkip[] = [
     test: 'the running proxies renew their leaves',
     reason: needsConsul('1.20 or newer'),
   },
+  { file: 'test/interop/peering.test.ts', reason: needsConsul('1.21') },
   { file: 'test/interop/mesh/routing.test.ts', reason: needsConsul('1.21') },
 ]

@@ -63,6 +63,14 @@ test('a server without proxies loads nothing that serves them', () => {
   expect(loaded.filter((file) => forProxies.test(file))).toEqual([])
 })
 
+test('a server without peerings loads no code for their streams', () => {
+  const loaded = ['server', 'tables'].flatMap((name) => loadedWith(`src/features/peering/${name}.ts`))
+  expect(loaded).toContain('src/features/peering/link/links.ts')
+  const forStreams =
+    /peering\/(link\/(session|dialer|acceptor|importer|exporter)|transport\/|protocol\/(messages|channel))/
+  expect(loaded.filter((file) => forStreams.test(file) || file === 'src/rpc/certificate.ts')).toEqual([])
+})
+
 test('what runs API gateways, mesh gateways and Vault loads only with them', () => {
   const ofServers = globSync('src/features/{*,mesh/*}/{server,tables}.ts', { cwd: root })
   const loaded = ['src/boot/server-role.ts', 'src/cli/commands/connect/proxy.ts', ...ofServers].flatMap(

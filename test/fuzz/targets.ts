@@ -6,6 +6,7 @@ import { consulTargets } from './consul-targets.ts'
 import { consumerTargets } from './consumer-targets.ts'
 import { gossipTargets } from './gossip-targets.ts'
 import { keyPlanTargets } from './key-plan-targets.ts'
+import { peeringTargets } from './peering-targets.ts'
 import { xdsTargets } from './xds-targets.ts'
 
 export interface Target {
@@ -27,5 +28,6 @@ export const targets: readonly Target[] = [
   ...consumerTargets,
   ...certificateTargets,
   ...keyPlanTargets,
+  ...peeringTargets,
   ...xdsTargets,
 ]

@@ -1,0 +1,201 @@
+/** The routes that manage peerings: their refusals, rights and limits. */
+import { describe, expect, test } from 'vitest'
+import { createRegistryApi } from '../../../src/api/registry-api.ts'
+import { bindFeatureRoutes } from '../../../src/api/routing/route.ts'
+import * as handlers from '../../../src/features/peering/api/handlers.ts'
+import { refusingOlderAgents } from '../../../src/features/peering/api/older-agents.ts'
+import { decodeToken } from '../../../src/features/peering/core/token.ts'
+import { peeringRoutes } from '../../../src/features/peering/routes.ts'
+import { socketHeader } from '../../../src/ports/route.ts'
+import { aNode, aService } from '../../state/builders.ts'
+import { tokens } from '../../support/access-control.ts'
+import { apiConfig } from '../../support/api-config.ts'
+import { ask } from '../../support/api-world.ts'
+import { classified, routes } from '../../support/routes.ts'
+import { Leader } from './world.ts'
+
+function world({ rules, flags = [] }: { rules?: string; flags?: string[] } = {}) {
+  const leader = new Leader(...flags)
+  const { links, hub, registry } = leader
+  const parts = {
+    ...links.ports.tools,
+    registry,
+    namespaces: registry.namespaces,
+    addressOwnerAt: () => undefined,
+    access: rules === undefined ? undefined : tokens({ '': rules }).access,
+    routes,
+    defaultPolicy: 'deny',
+  } as const
+  const features: Parameters<typeof createRegistryApi>[0]['features'] = [
+    (core) =>
+      bindFeatureRoutes(peeringRoutes, handlers, { ...core, links, hub }).map(refusingOlderAgents(hub)),
+  ]
+  const api = classified(createRegistryApi({ ...parts, features }, apiConfig))
+  const send = (
+    line: string,
+    body: object = {},
+    headers: Record<string, string> = { [socketHeader]: '::1' },
+  ) => ask(api, line, { body, headers })
+  const token = async (PeerName = 'east') =>
+    ((await send('POST /v1/peering/token', { PeerName })).json as { PeeringToken: string }).PeeringToken
+  const register = (name: string) =>
+    registry.apply({
+      type: 'register',
+      node: aNode(),
+      skipNodeUpdate: false,
+      service: aService({ id: name, name }),
+      checks: [],
+    })
+  return { leader, send, token, register }
+}
+
+const foreignToken = await world().token()
+const altered = (fields: object): string =>
+  Buffer.from(
+    JSON.stringify({ ...JSON.parse(Buffer.from(foreignToken, 'base64').toString()), ...fields }),
+  ).toString('base64')
+
+test('a token for an existing peering keeps its certificate, replaces its secret, and expires after a day', async () => {
+  const { leader, token, send } = world()
+  const first = decodeToken(await token())
+  expect([first.addresses, leader.peering().tokenExpiresMs]).toEqual([['127.0.0.1:8303'], 0])
+  const second = decodeToken(await token())
+  expect({ ...second, secret: first.secret }).toEqual(first)
+  const { tokenHash, tokenExpiresMs, privateKey } = leader.peering()
+  expect([tokenHash, tokenExpiresMs - leader.registry.nowMs()]).toEqual([
+    leader.registry.hashOf(second.secret),
+    86_400_000,
+  ])
+  const { text } = await send('GET /v1/peerings')
+  expect(text).toContain('"State":"PENDING"')
+  for (const secret of [second.secret, tokenHash, privateKey.slice(30, 60)])
+    expect(text).not.toContain(secret)
+})
+
+const establish = (PeeringToken: string, PeerName = 'new') =>
+  ['POST /v1/peering/establish', { PeerName, PeeringToken }] as const
+
+test.each<readonly [string, object, number, string]>([
+  ['POST /v1/peering/token', {}, 400, 'PeerName is required'],
+  ['POST /v1/peering/token', { PeerName: 'East' }, 500, 'lower-case'],
+  ['POST /v1/peering/token', { PeerName: 'node' }, 500, 'reserved'],
+  ['POST /v1/peering/token', { PeerName: 'a', Partition: 'p' }, 400, 'Partition'],
+  ['POST /v1/peering/token', { PeerName: 'a', ServerExternalAddresses: ['host'] }, 400, 'HOST:PORT'],
+  ['POST /v1/peering/token', { PeerName: 'dialed' }, 400, 'generate the token there'],
+  ['POST /v1/peering/token?peer=east', { PeerName: 'a' }, 400, 'peer'],
+  [...establish(''), 400, 'PeeringToken is required'],
+  [...establish(foreignToken.slice(0, 300)), 500, 'cut off'],
+  [...establish(altered({ CA: null })), 500, 'no CA'],
+  [...establish(altered({ CA: ['x'] })), 500, 'not a certificate'],
+  [...establish(altered({ ServerName: 'a/b' })), 500, 'not a host name'],
+  [...establish(altered({ ServerAddresses: [] })), 500, 'HOST:PORT'],
+  [...establish(foreignToken, 'east'), 400, 'this cluster accepts east'],
+  [...establish(foreignToken, 'dialed'), 400, 'connected to another peer'],
+  ['PUT /v1/peering/none', {}, 404, 'not found'],
+  ['PUT /v1/peering/east?cas=x', {}, 400, 'ModifyIndex'],
+  ['PUT /v1/peering/east', { Export: ['a'] }, 400, 'Export'],
+  ['PUT /v1/peering/east', { Exports: [''] }, 400, 'printable'],
+  ['PUT /v1/peering/east', { SharedNames: ['*'] }, 400, 'cannot be a shared name'],
+  ['PUT /v1/peering/east', { SharedNames: ['Consul'] }, 400, 'cannot be a shared name'],
+  ['PUT /v1/peering/east', { SharedNames: ['LOCAL'] }, 400, 'has local instances'],
+  ['PUT /v1/peering/east', { SharedNames: ['Taken'] }, 400, 'shared name of the peer dialed'],
+  ['GET /v1/peering/none', {}, 404, 'not found'],
+  ['GET /v1/imported-services', {}, 400, 'catalog/services?peer'],
+])('%s with case %# is refused, and stores nothing', async (line, body, status, text) => {
+  const { leader, send, register } = world()
+  leader.accept().accept('dialed', {
+    privateKey: '',
+    streamSecret: 's',
+    peerId: 'p',
+    state: 'ACTIVE',
+    sharedNames: ['taken'],
+  })
+  register('local')
+  const { index } = leader.registry
+  expect(await send(line, body)).toMatchObject({ status, text: expect.stringContaining(text) })
+  expect(leader.registry.index).toBe(index)
+})
+
+test("a namespace's own token is invalid", async () => {
+  const { send, token } = world()
+  expect(await send(...establish(await token()))).toMatchObject({
+    status: 500,
+    text: expect.stringContaining('this namespace'),
+  })
+})
+
+test.each([
+  ['peering { enabled = false }', 400],
+  ['peering { enabled = "perhaps" other = 1 }', 400],
+  ['peering { test_allow_peer_registrations = true }', 200],
+  ['ports { peering = -1 }', 400],
+])('with %s, a token gets status %i', async (setting, status) => {
+  const { send } = world({ flags: [`-hcl=${setting}`] })
+  expect((await send('POST /v1/peering/token', { PeerName: 'a' })).status).toBe(status)
+})
+
+test('concurrent requests cannot create more than 256 peerings, but a token for an existing one works', async () => {
+  const { leader, send } = world()
+  for (let count = 0; count < 255; count++) leader.accept(`p${count}`)
+  const statusOf = async (PeerName: string) => (await send('POST /v1/peering/token', { PeerName })).status
+  expect([
+    ...(await Promise.all(['a', 'b'].map(statusOf))).toSorted((a, b) => a - b),
+    await statusOf('p0'),
+  ]).toEqual([200, 400, 200])
+})
+
+test('a PUT replaces only the given lists, and honours cas', async () => {
+  const { leader, send } = world()
+  const { modifyIndex } = leader.accept('east', { exports: ['a'] }).peering()
+  const put = async (body: object) => (await send(`PUT /v1/peering/east?cas=${modifyIndex}`, body)).json
+  expect([await put({ SharedNames: ['Mail', 'mail'] }), await put({ Exports: [] })]).toEqual([true, false])
+  expect(leader.peering()).toMatchObject({ sharedNames: ['mail'], exports: ['a'] })
+})
+
+test('through an older agent, writes always fail, and reads once there is a peering', async () => {
+  const { leader, send } = world()
+  const statuses = async () => [
+    (await send('GET /v1/peerings', {}, {})).status,
+    (await send('POST /v1/peering/token', { PeerName: 'a' }, {})).status,
+  ]
+  expect(await statuses()).toEqual([200, 400])
+  leader.accept()
+  expect(await statuses()).toEqual([400, 400])
+})
+
+describe('rights', () => {
+  const rule = (name: string, policy: string) => `service "${name}" { policy = "${policy}" }`
+  const [manage, mesh] = ['peering = "write"', 'mesh = "write"']
+  const readAll = 'service_prefix "" { policy = "read" }'
+
+  test.each<readonly [string, object, readonly string[]]>([
+    ['GET /v1/peerings', {}, ['peering = "read"']],
+    ['POST /v1/peering/token', { PeerName: 'new' }, [manage]],
+    ['POST /v1/peering/token', { PeerName: 'east' }, [manage, rule('shared', 'write'), rule('sent', 'read')]],
+    ['DELETE /v1/peering/east', {}, [manage, rule('shared', 'write')]],
+    ['PUT /v1/peering/east', { SharedNames: ['b'] }, [manage, rule('shared', 'write'), rule('b', 'write')]],
+    ['PUT /v1/peering/east', { Exports: [] }, [manage, mesh]],
+    [
+      'PUT /v1/peering/east',
+      { Exports: ['sent', 'db'] },
+      [manage, mesh, rule('db', 'read'), rule('DB', 'read')],
+    ],
+    ['PUT /v1/peering/east', { Exports: ['*'] }, [manage, mesh, readAll]],
+  ])('%s with %j needs exactly %j', async (line, body, needed) => {
+    const statusWith = async (rules: readonly string[]) => {
+      const { leader, send, register } = world({ rules: rules.join('\n') })
+      leader.accept('east', { sharedNames: ['shared'], exports: ['sent'] })
+      register('DB')
+      return (await send(line, body)).status
+    }
+    expect(await statusWith(needed)).toBe(200)
+    for (const missing of needed)
+      expect(await statusWith(needed.filter((each) => each !== missing))).toBe(403)
+  })
+
+  test('establish for an existing peering needs the rights for its lists, before the token is spent', async () => {
+    const { leader, send } = world({ rules: manage })
+    leader.accept('east', { privateKey: '', state: 'FAILING', exports: ['sent'] })
+    expect((await send(...establish(foreignToken, 'east'))).status).toBe(403)
+  })
+})

@@ -1,0 +1,233 @@
+/** What the leader stores of a peer's messages. */
+import { afterEach, describe, expect, test } from 'vitest'
+import { failure } from '../../../src/base/failure.ts'
+import { resourceTypes } from '../../../src/features/peering/protocol/messages.ts'
+import { importTable } from '../../../src/features/peering/state/imports.ts'
+import { isAwaited } from '../../../src/features/peering/state/peerings.ts'
+import { instance, instances, list, resource, service } from './far-side.ts'
+import { Leader } from './world.ts'
+
+let leader: Leader
+afterEach(() => leader.stop())
+
+function connected() {
+  leader = new Leader().accept().lead()
+  return leader.connect()
+}
+
+/** Calls `look` after each log entry. */
+function afterEachEntry(look: () => void): void {
+  const { registry } = leader
+  const write = registry.write.bind(registry)
+  registry.write = (command) => write(command).finally(look)
+}
+
+const storedBytes = () => leader.registry.state.table(importTable).rows().bytes
+
+test('a service is stored whether it comes before or after its list, and only if it is listed', async () => {
+  const far = connected()
+  await far.send(service('a', [instance('a', 1)]), service('hidden', [instance('hidden', 1)]))
+  expect(leader.rows()).toEqual([])
+  await far.send(
+    list('a', 'B', 'consul'),
+    service('b', [instance('B', 1)]),
+    service('consul', [instance('consul', 1)]),
+  )
+  expect(leader.rows()).toEqual(['a-1', 'B-1'])
+  expect(leader.registry.state.sizes()).toMatchObject({ nodes: 0, instances: 0 })
+})
+
+test('a new peering awaits its list, and then the first message of each listed service', async () => {
+  const far = connected()
+  const awaited = () => ['a', 'b', 'c', 'later'].filter((name) => isAwaited(leader.peering(), name))
+  await far.send(service('a', [instance('a', 1)]))
+  expect(awaited()).toEqual(['a', 'b', 'c', 'later'])
+  await far.send(list('a', 'b', 'c'))
+  expect(awaited()).toEqual(['b', 'c'])
+  await far.send(service('b', []), list('a', 'b', 'later'))
+  expect(awaited()).toEqual([])
+})
+
+test('a new stream clears nothing, but its list withdraws what it lacks', async () => {
+  const first = connected()
+  await first.send(list('a', 'b'), service('a', [instance('a', 1)]), service('b', [instance('b', 1)]))
+  const second = leader.connect()
+  await second.send({ heartbeat: {} })
+  expect([first.status?.text, leader.rows()]).toEqual([
+    'a newer stream has replaced this one',
+    ['a-1', 'b-1'],
+  ])
+  await second.send(list('a'))
+  expect([leader.rows(), isAwaited(leader.peering())]).toEqual([['a-1'], false])
+})
+
+test('a service that is listed again does not return with its old instances', async () => {
+  const far = connected()
+  await far.send(list('a'), service('a', [instance('a', 1)]))
+  await far.send(list(), list('a'))
+  await far.send(list())
+  await far.send(list('a'))
+  expect(leader.rows()).toEqual([])
+})
+
+test('a repeated message writes nothing, and a change only its own row', async () => {
+  const far = connected()
+  await far.send(list('a'), service('a', instances('a', 1, 3)))
+  const { index } = leader.registry
+  await far.send(list('a'), service('a', instances('a', 1, 3).toReversed()))
+  expect(leader.registry.index).toBe(index)
+  await far.send(service('a', [...instances('a', 1, 2), instance('a', 3, { status: 'warning' })]))
+  const changed = leader.registry.state
+    .table(importTable)
+    .rows()
+    .all()
+    .filter(({ modifyIndex }) => modifyIndex > index)
+  expect(changed.map(({ service: { id }, status }) => [id, status])).toEqual([['a-3', 'warning']])
+  await far.send(service('a', instances('a', 1, 3)))
+  expect(leader.rows()).toEqual(['a-1', 'a-2', 'a-3'])
+})
+
+test('a deployment that replaces a large service leaves healthy instances after each log entry', async () => {
+  const far = connected()
+  await far.send(list('a'), service('a', instances('a', 0, 250)))
+  const healthy: number[] = []
+  afterEachEntry(() => healthy.push(leader.rows().filter((row) => !row.includes(':')).length))
+  await far.send(
+    service('a', [...instances('a', 1_000, 290, { status: 'critical' }), ...instances('a', 2_000, 10)]),
+  )
+  expect([healthy.length, Math.min(...healthy), leader.rows().length]).toEqual([3, 10, 300])
+})
+
+test('after a restore or a failed write, the last messages are stored again', async () => {
+  const far = connected()
+  await far.send(list('a'), service('a', [instance('a', 1)]))
+  const { registry } = leader
+  const { content } = registry.snapshot()
+  const saved = [...content]
+  await far.send(service('a', [instance('a', 1, { status: 'critical' })]))
+  await registry.restore(ReadableStream.from(saved))
+  registry.stores.flush()
+  await leader.pass()
+  expect(leader.rows()).toEqual(['a-1:critical'])
+  const { write } = registry
+  registry.write = () => Promise.reject(failure('raft.outcome-unknown'))
+  await far.send(service('a', [instance('a', 1)]))
+  registry.write = write
+  await leader.pass(2_000)
+  expect(leader.rows()).toEqual(['a-1'])
+})
+
+test('reading goes on while a write waits, and only the newest message is stored', async () => {
+  const far = connected()
+  await far.send(list('a'), service('a', [instance('a', 1)]))
+  const { registry } = leader
+  const [write, gate] = [registry.write.bind(registry), Promise.withResolvers<void>()]
+  registry.write = (command) => gate.promise.then(() => write(command))
+  for (let number = 2; number <= 9; number++) await far.send(service('a', [instance('a', number)]))
+  expect(far.received.filter(({ request }) => request?.nonce)).toHaveLength(10)
+  const { index } = registry
+  gate.resolve()
+  await leader.pass()
+  expect([leader.rows(), registry.index - index]).toEqual([['a-9'], 2])
+})
+
+describe('the quota', () => {
+  async function full() {
+    const far = connected()
+    await far.send(list('a', 'b'), service('a', instances('a', 10, 20)))
+    leader.quotaBytes = 4 * storedBytes()
+    return far
+  }
+
+  test('imports get a quarter, and take up what was left out when there is room', async () => {
+    const far = await full()
+    await far.send(service('b', [instance('b', 10, { status: 'critical' }), instance('b', 11)]))
+    expect(leader.conditions()['peering-incomplete']).toMatch(
+      /import of b: no room for 2 instances; .* a quarter/,
+    )
+    await far.send(service('a', instances('a', 10, 19)))
+    await leader.pass(6_000)
+    expect(leader.rows().slice(19)).toEqual(['b-11'])
+    leader.quotaBytes *= 2
+    await leader.pass(6_000)
+    expect([leader.rows().length, leader.conditions()]).toEqual([21, {}])
+  })
+
+  test('replacements may use the reserve, but no more', async () => {
+    const far = await full()
+    await far.send(service('a', instances('a', 100, 20)))
+    expect([leader.rows()[0], leader.rows().length, leader.conditions()]).toEqual(['a-100', 20, {}])
+    await far.send(service('a', instances('a', 200, 20, { Service: { Meta: { pad: 'x'.repeat(500) } } })))
+    expect(storedBytes()).toBeLessThanOrEqual((leader.quotaBytes / 4) * 1.125)
+    expect(leader.rows().every((row) => row.startsWith('a-2'))).toBe(true)
+    expect(leader.rows().length).toBeGreaterThan(0)
+  })
+
+  test('failures and removals arrive although the registry refuses all growth', async () => {
+    const far = connected()
+    await far.send(list('a'), service('a', instances('a', 1, 3)))
+    const { registry } = leader
+    const write = registry.write.bind(registry)
+    registry.write = (command) =>
+      registry.state.growth(command, 0) > 0 && command.type === 'change-imports'
+        ? Promise.reject(failure('limits.state-quota', { reason: 'the disk is full' }))
+        : write(command)
+    await far.send(
+      service('a', [instance('a', 1, { status: 'critical' }), instance('a', 2), ...instances('a', 7, 3)]),
+    )
+    expect(leader.rows()).toEqual(['a-1:critical', 'a-2'])
+    expect(leader.conditions()['peering-incomplete']).toContain('the disk is full')
+  })
+})
+
+describe('foreign input', () => {
+  test('an unreadable service keeps its rows, and stops no other', async () => {
+    const far = connected()
+    await far.send(list('a', 'b'), service('a', [instance('a', 1)]))
+    await far.send(
+      resource(resourceTypes.service, 'a', Buffer.of(0x0a, 0x7f, 1)),
+      service('b', [instance('b', 1)]),
+    )
+    expect([leader.rows(), far.status]).toEqual([['a-1', 'b-1'], undefined])
+    expect(leader.conditions()['peering-incomplete']).toContain('import of a: it keeps its last instances')
+  })
+
+  test('an invalid or repeated instance is skipped, and reported until it is gone', async () => {
+    const far = connected()
+    const twin = instance('a', 1, { Node: { Node: 'N1' }, status: 'critical' })
+    await far.send(list('a'), service('a', [instance('a', 1), instance('other', 2), twin]))
+    expect(leader.rows()).toEqual(['a-1'])
+    expect(leader.conditions()['peering-incomplete']).toContain(
+      '2 instances skipped, the first because it belongs to "other"',
+    )
+    await far.hangUp()
+    expect(leader.conditions()).toHaveProperty('peering-incomplete')
+    await leader.connect().send(list('a'), service('a', [instance('a', 1)]))
+    expect(leader.conditions()).toEqual({})
+  })
+
+  const megabytes = (name: string) => resource(resourceTypes.service, name, Buffer.alloc(7 * 2 ** 20))
+  test.each([
+    ['a message above 8 MiB', () => [Buffer.alloc(8 * 2 ** 20 + 1)], 8, 'may have 8 MiB'],
+    ['messages above 32 MiB', () => ['a', 'b', 'c', 'd', 'e'].map(megabytes), 8, 'exceed 32 MiB'],
+    [
+      'a list of 30,000 names',
+      () => [list(...Array.from({ length: 30_000 }, String))],
+      8,
+      'more than 20000 values',
+    ],
+    ['a malformed frame', () => [Buffer.of(0x1a, 0x7f)], 12, 'malformed'],
+  ])('%s ends the stream, and leaves the rows', async (_, frames, code, text) => {
+    const far = connected()
+    await far.send(list('x'), service('x', [instance('x', 1)]))
+    await far.send(...frames())
+    expect(far.status).toEqual({ code, text: expect.stringContaining(text) })
+    expect(leader.rows()).toEqual(['x-1'])
+  })
+
+  test('an acceptor takes no roots or addresses from its dialer', async () => {
+    const far = connected()
+    await far.send(list(), resource(resourceTypes.addresses, 'server-addrs', Buffer.from('\n\x03a:1')))
+    expect(leader.peering().addresses).toEqual([])
+  })
+})
