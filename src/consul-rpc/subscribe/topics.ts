@@ -17,6 +17,8 @@ export interface Topic {
   readonly rows: (answer: string, known: readonly string[]) => readonly string[]
   /** Returns a key that stays the same for the same instance or service. */
   readonly keyOf: (row: string) => string
+  /** The peer that the row is imported from, or ''. */
+  readonly peerOf?: (row: string) => unknown
   readonly event: (row: string, isGone: boolean) => Omit<Event, 'Index'>
 }
 
@@ -92,6 +94,7 @@ const instancesAt = (base: string): Topic => ({
     const { Node: node, Service: service } = parseInstance(row)
     return JSON.stringify([node['Node'], service['ID']])
   },
+  peerOf: (row) => parseInstance(row).Service['PeerName'],
   event(row, isGone) {
     const { Node: node, Service: service, Checks: checks } = parseInstance(row)
     const instance = {

@@ -67,9 +67,17 @@ export class View {
     const [before, after] = differing(olderRows, this.#allRows(olderRows))
     const [known, kept] = [new Set(before), new Set(after)]
     const changed = after.filter((row) => !known.has(row))
-    const keys = new Set(changed.map(this.#topic.keyOf))
-    const gone = before.filter((row) => !kept.has(row) && !keys.has(this.#topic.keyOf(row)))
-    const changes = [...changed.map(present), ...gone.map((row) => ({ row, isGone: true }))]
+    const { keyOf, peerOf } = this.#topic
+    const successors = new Map(changed.map((row) => [keyOf(row), row]))
+    const [replaced, gone]: [Change[], Change[]] = [[], []]
+    for (const row of before.filter((each) => !kept.has(each))) {
+      const successor = successors.get(keyOf(row))
+      if (successor === undefined) gone.push({ row, isGone: true })
+      // When sharing starts or ends, an import and a local instance may have the same node and ID. Newer agents would keep
+      // both. Older ones take them for one, so a removal after the addition would remove the new one.
+      else if (peerOf?.(row) !== peerOf?.(successor)) replaced.push({ row, isGone: true })
+    }
+    const changes = [...replaced, ...changed.map(present), ...gone]
     const batches = inBatches(changes, textPerEventMax)
     return batches.map((batch, at) =>
       this.#encode(batch, at === batches.length - 1 ? this.index : older.index),
