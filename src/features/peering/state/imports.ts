@@ -93,7 +93,7 @@ const sweepImports: CommandDeclaration<SweepImports> = {
   },
 }
 
-type Group = 'peer' | 'service' | 'node' | 'name'
+type Group = 'peer' | 'service' | 'node'
 
 export const importTable: Table<ImportedInstance, never, Group> = table<ImportedInstance, never, Group>({
   name: 'imported instance',
@@ -103,8 +103,6 @@ export const importTable: Table<ImportedInstance, never, Group> = table<Imported
     peer: ({ peer }) => peer,
     service: ({ peer, service }) => atPeer(peer, service.name),
     node: ({ peer, node }) => atPeer(peer, node.name),
-    // The reader of a shared name waits on this topic, because the name may move to another peer meanwhile.
-    name: ({ service }) => foldCase(service.name),
   },
   command: [changeImports, sweepImports],
   snapshotKind: 201,
