@@ -24,7 +24,7 @@ ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 
 # As in Consul's image: state, and files that every agent reads.
 VOLUME /consul/data
-# Requests between agents, gossip, HTTP, DNS.
-EXPOSE 8300 8301 8301/udp 8302 8302/udp 8500 8600 8600/udp
+# Requests between agents, gossip, peers, HTTP, DNS.
+EXPOSE 8300 8301 8301/udp 8302 8302/udp 8303 8500 8600 8600/udp
 ENTRYPOINT ["tini", "-s", "--", "/usr/local/bin/container-entrypoint"]
 CMD ["agent", "-dev", "-client=0.0.0.0"]

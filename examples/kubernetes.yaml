@@ -34,6 +34,7 @@ spec:
     - { name: server, port: 8300 }
     - { name: gossip, port: 8301 }
     - { name: gossip-udp, port: 8301, protocol: UDP }
+    - { name: peering, port: 8303 }
 ---
 apiVersion: v1
 kind: Service
@@ -99,6 +100,7 @@ spec:
             - { name: server, containerPort: 8300 }
             - { name: gossip, containerPort: 8301 }
             - { name: gossip-udp, containerPort: 8301, protocol: UDP }
+            - { name: peering, containerPort: 8303 }
             - { name: dns, containerPort: 8600 }
             - { name: dns-udp, containerPort: 8600, protocol: UDP }
           # Ready: it has known a leader since it started. It stays ready without one, to answer DNS and stale reads.

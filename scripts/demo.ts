@@ -59,7 +59,7 @@ function start(agent: DemoAgent, first: DemoAgent): void {
   if (shift > 0) {
     args.push(`-http-port=${8500 + shift}`, `-dns-port=${8600 + shift}`)
     args.push(`-server-port=${8300 + shift}`, `-serf-lan-port=${8301 + shift}`)
-    if (server) args.push(`-serf-wan-port=${8302 + shift}`)
+    if (server) args.push(`-serf-wan-port=${8302 + shift}`, `-hcl=ports { peering = ${8303 + shift} }`)
   }
   const log = createWriteStream(join(folder, `${name}.log`), { flags: 'a' })
   // In its own process group, because we forward Ctrl-C to the agents in order.

@@ -1,8 +1,9 @@
 /**
  * `npm run example LANGUAGE`: starts three instances of a service and a program that calls them, kills one instance, and
  * shows that the calls go on. Exits with code 2 if a tool of the language is missing. `npm run example mesh` shows the
- * service mesh instead, `npm run example failover` the loss of a leader, `npm run example config` a rollback of keys, and
- * `npm run example environments` their promotion from one namespace to another.
+ * service mesh instead, `npm run example failover` the loss of a leader, `npm run example config` a rollback of keys,
+ * `npm run example environments` their promotion from one namespace to another, and `npm run example peering` two
+ * clusters that share a service.
  */
 import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'
@@ -12,6 +13,7 @@ import { tellEnvironmentsStory } from './example-environments.ts'
 import { endFailoverStory, tellFailoverStory } from './example-failover.ts'
 import { type Command, languages, type Tool } from './example-languages.ts'
 import { endMeshStory, tellMeshStory } from './example-mesh.ts'
+import { endPeeringStory, tellPeeringStory } from './example-peering.ts'
 import { endPrograms, startProgram, until, type Program } from './example-programs.ts'
 import { endShopStory } from './example-shop.ts'
 
@@ -101,10 +103,11 @@ async function main(): Promise<void> {
   if (name === 'failover') return tell(tellFailoverStory, endFailoverStory)
   if (name === 'config') return tell(tellConfigStory, endShopStory)
   if (name === 'environments') return tell(tellEnvironmentsStory, endShopStory)
+  if (name === 'peering') return tell(tellPeeringStory, endPeeringStory)
   const language = languages[name]
   if (!language)
     throw new Error(
-      `name a language: npm run example ${Object.keys(languages).join('|')}, or mesh, or failover, or config, or environments`,
+      `name a language: npm run example ${Object.keys(languages).join('|')}, or mesh, or failover, or config, or environments, or peering`,
     )
   const missing = language.tools.find((tool) => !isPresent(tool))
   if (missing) {

@@ -171,6 +171,9 @@ spec:
         {{- if $tls }}
         - { name: https, containerPort: 8501 }
         {{- end }}
+        {{- if $isServer }}
+        - { name: peering, containerPort: 8303 }
+        {{- end }}
       # Ready: it has known a leader, and a server has found its own address in its Raft group, so the next one may restart.
       # It stays ready without a leader, to answer DNS and stale reads. No probe needs a token.
       readinessProbe:

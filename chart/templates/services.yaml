@@ -48,4 +48,5 @@ spec:
   ports:
     - { name: server, port: 8300 }
     - { name: gossip, port: 8301 }
+    - { name: peering, port: 8303 }
 {{- end }}

@@ -209,7 +209,7 @@ export const trafficEntries = [
     LegacyCreateTime: 'When it was created.',
     LegacyUpdateTime: 'When it last changed.',
   }),
-  entry('exported-services', 'Which services peers may use. It has no effect, because there is no peering.', {
+  entry('exported-services', 'Which services peers get from the namespace `default` of the primary datacenter.', {
     Name: 'Always `default`.',
     Services: 'The exported services.',
     'Services.Name': 'A service, or `*`.',
