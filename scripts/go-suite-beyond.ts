@@ -10,9 +10,6 @@ export const beyond: Readonly<Record<string, readonly string[]>> = {
   'resolvers have a `Peer`': words('TestAPI_ConfigEntry_DiscoveryChain'),
   'proxies do not verify JWTs': words('TestAPI_ConfigEntries_JWTProvider'),
   'the API for resources below `/api/` is absent': words('TestAPI_RawV2ExportedServices'),
-  'peering is absent': words(`
-    TestAPI_Peering_ACLDeny TestAPI_Peering_GenerateToken_ExternalAddresses
-    TestAPI_Peering_GenerateToken_Read_Establish_Delete TestAPI_Peering_List TestAPI_Peering_Read_ErrorHandling`),
   'namespaces have no default policies or roles': words('TestAPI_Namespaces'),
   'there are no profiles of a program in Go': words(`
     TestAPI_DebugGoroutine TestAPI_DebugHeap TestAPI_DebugProfile TestAPI_DebugTrace`),

@@ -1935,6 +1935,141 @@ export interface Endpoints {
     body: undefined
     response: undefined
   }
+  /** Create a peering token */
+  'POST /v1/peering/token': {
+    path: Record<string, never>
+    query: {
+      dc?: string
+      ns?: string
+    }
+    body: PeeringTokenRequest
+    /** The token. */
+    response: {
+      /** The secret to give to the peer. */
+      PeeringToken: string
+    }
+  }
+  /** Establish a peering */
+  'POST /v1/peering/establish': {
+    path: Record<string, never>
+    query: {
+      dc?: string
+      ns?: string
+    }
+    body: EstablishPeeringRequest
+    /** Always empty. */
+    response: Record<string, unknown>
+  }
+  /** List peerings */
+  'GET /v1/peerings': {
+    path: Record<string, never>
+    query: {
+      dc?: string
+      index?: number
+      wait?: string
+      stale?: true
+      max_stale?: string
+      cached?: true
+      consistent?: true
+      leader?: true
+      ns?: string
+    }
+    body: undefined
+    /** By name. */
+    response: Peering[]
+  }
+  /** Read a peering */
+  'GET /v1/peering/{name}': {
+    path: {
+      /** Our name for the peer. */
+      name: string
+    }
+    query: {
+      dc?: string
+      index?: number
+      wait?: string
+      stale?: true
+      max_stale?: string
+      cached?: true
+      consistent?: true
+      leader?: true
+      ns?: string
+    }
+    body: undefined
+    response: Peering
+  }
+  /** Change the lists of a peering */
+  'PUT /v1/peering/{name}': {
+    path: {
+      /** Our name for the peer. */
+      name: string
+    }
+    query: {
+      /** Changes nothing unless this is the peering's `ModifyIndex`. */
+      cas?: number
+      dc?: string
+      ns?: string
+    }
+    body: PeeringLists
+    /** `false` if `cas` does not match. */
+    response: boolean
+  }
+  /** Delete a peering */
+  'DELETE /v1/peering/{name}': {
+    path: {
+      /** Our name for the peer. */
+      name: string
+    }
+    query: {
+      dc?: string
+      ns?: string
+    }
+    body: undefined
+    response: undefined
+  }
+  /** List exported services */
+  'GET /v1/exported-services': {
+    path: Record<string, never>
+    query: {
+      dc?: string
+      index?: number
+      wait?: string
+      stale?: true
+      max_stale?: string
+      cached?: true
+      consistent?: true
+      leader?: true
+    }
+    body: undefined
+    /** What the `exported-services` entry selects. */
+    response: Array<{
+      /** The service's name. */
+      Service: string
+      /** The peers that it is exported to. */
+      Consumers: {
+        /** Their names. */
+        Peers?: string[]
+      }
+    }>
+  }
+  /** List imported services */
+  'GET /v1/imported-services': {
+    path: Record<string, never>
+    query: {
+      dc?: string
+      index?: number
+      wait?: string
+      stale?: true
+      max_stale?: string
+      cached?: true
+      consistent?: true
+      leader?: true
+      ns?: string
+    }
+    body: undefined
+    /** Always empty. */
+    response: Array<Record<string, unknown>>
+  }
   /** Create the first token */
   'PUT /v1/acl/bootstrap': {
     path: Record<string, never>
@@ -3023,113 +3158,6 @@ export interface Endpoints {
     body: undefined
     /** Always `true`. */
     response: boolean
-  }
-  /** List exported services */
-  'GET /v1/exported-services': {
-    path: Record<string, never>
-    query: {
-      dc?: string
-      index?: number
-      wait?: string
-      stale?: true
-      max_stale?: string
-      cached?: true
-      consistent?: true
-      leader?: true
-    }
-    body: undefined
-    /** What the `exported-services` entry selects. */
-    response: Array<{
-      /** The service's name. */
-      Service: string
-      /** The peers that it is exported to. */
-      Consumers: {
-        /** Their names. */
-        Peers?: string[]
-      }
-    }>
-  }
-  /** List imported services */
-  'GET /v1/imported-services': {
-    path: Record<string, never>
-    query: {
-      dc?: string
-      index?: number
-      wait?: string
-      stale?: true
-      max_stale?: string
-      cached?: true
-      consistent?: true
-      leader?: true
-      ns?: string
-    }
-    body: undefined
-    /** Always empty, because there are no peers. */
-    response: Array<Record<string, unknown>>
-  }
-  /** List peerings */
-  'GET /v1/peerings': {
-    path: Record<string, never>
-    query: {
-      dc?: string
-      index?: number
-      wait?: string
-      stale?: true
-      max_stale?: string
-      cached?: true
-      consistent?: true
-      leader?: true
-      ns?: string
-    }
-    body: undefined
-    /** Always empty. */
-    response: Array<Record<string, unknown>>
-  }
-  /** Read a peering */
-  'GET /v1/peering/{name}': {
-    path: {
-      /** The peering's name. */
-      name: string
-    }
-    query: {
-      dc?: string
-      ns?: string
-    }
-    body: undefined
-    response: undefined
-  }
-  /** Delete a peering */
-  'DELETE /v1/peering/{name}': {
-    path: {
-      /** The peering's name. */
-      name: string
-    }
-    query: {
-      dc?: string
-      ns?: string
-    }
-    body: undefined
-    response: undefined
-  }
-  /** Create a peering token */
-  'POST /v1/peering/token': {
-    path: Record<string, never>
-    query: {
-      dc?: string
-      ns?: string
-    }
-    body: undefined
-    response: undefined
-  }
-  /** Establish a peering */
-  'POST /v1/peering/establish': {
-    path: Record<string, never>
-    query: {
-      dc?: string
-      ns?: string
-    }
-    body: undefined
-    response: undefined
   }
   /** Summarize all services */
   'GET /v1/internal/ui/services': {
@@ -5456,7 +5484,7 @@ export interface ServiceIntentionsEntry {
   ModifyIndex?: number
 }
 
-/** Which services peers may use. It has no effect, because there is no peering. */
+/** Which services peers get from the namespace `default` of the primary datacenter. */
 export interface ExportedServicesEntry {
   /** The kind of entry. */
   Kind: 'exported-services'
@@ -6867,6 +6895,89 @@ export interface OverrideChange {
   TTL?: string
   /** Its namespace, which responses omit in `default`. In a request, it chooses one as `ns` does. */
   Namespace?: string
+}
+
+/** What crosses a peering. A change of it ends no blocking query. */
+export interface PeeringStreamStatus {
+  /** The services that the peer exports to us. */
+  ImportedServices: string[] | null
+  /** The services that the peer gets, or will get once there is a link, with `*` resolved. */
+  ExportedServices: string[] | null
+  /** When the peer's last heartbeat arrived. */
+  LastHeartbeat: string | null
+  /** When its last message arrived. */
+  LastReceive: string | null
+  /** When our last message left. */
+  LastSend: string | null
+  /** Why the link fails, and the remedy. */
+  LastError?: string
+}
+
+/** Our half of a link to another cluster or namespace. It has no secrets. */
+export interface Peering {
+  /** Its UUID. */
+  ID: string
+  /** Our name for the peer. */
+  Name: string
+  /** Your own keys and values. */
+  Meta?: Record<string, string>
+  /** The state of the link. */
+  State: 'PENDING' | 'ESTABLISHING' | 'ACTIVE' | 'FAILING' | 'TERMINATED'
+  /** When it entered that state. */
+  StateSince: string
+  /** On the side that dials: the `ID` of the other half. */
+  PeerID?: string
+  /** On the side that dials: the certificates that it trusts. */
+  PeerCAPems?: string[]
+  /** On the side that dials: the name in the peer's certificate. */
+  PeerServerName?: string
+  /** On the side that dials: the addresses of the peer's servers. */
+  PeerServerAddresses?: string[]
+  /** The plain service names that this peer answers, in lower case. */
+  SharedNames: string[]
+  /** The services that this peering exports by its own list, or `*` for all. */
+  Exports: string[]
+  /** What crosses the link, and why it fails. */
+  StreamStatus: PeeringStreamStatus
+  /** Where the peer is. */
+  Remote: {
+    /** Its partition. */
+    Partition: string
+    /** Its datacenter, once that is known. */
+    Datacenter: string
+  }
+  /** The index of the write that created it. */
+  CreateIndex: number
+  /** The index of its last change. */
+  ModifyIndex: number
+}
+
+/** The peer that may connect. */
+export interface PeeringTokenRequest {
+  /** Our name for the peer: a DNS label in lower case. */
+  PeerName: string
+  /** Your own keys and values, for a new peering. */
+  Meta?: Record<string, string>
+  /** What the peer dials instead of the servers' own addresses, as `host:port`. */
+  ServerExternalAddresses?: string[]
+}
+
+/** The peer to connect to. */
+export interface EstablishPeeringRequest {
+  /** Our name for the peer: a DNS label in lower case. */
+  PeerName: string
+  /** Your own keys and values, for a new peering. */
+  Meta?: Record<string, string>
+  /** The token that the peer has created. */
+  PeeringToken: string
+}
+
+/** The lists to replace. */
+export interface PeeringLists {
+  /** The plain service names that this peer answers, in lower case. */
+  SharedNames?: string[]
+  /** The services that this peering exports by its own list, or `*` for all. */
+  Exports?: string[]
 }
 
 /** A stored search for instances. */

@@ -17,6 +17,7 @@ import { mesh } from './topics/mesh.ts'
 import { namespaces } from './topics/namespaces.ts'
 import { operator } from './topics/operator.ts'
 import { overrides } from './topics/overrides.ts'
+import { peerings } from './topics/peering.ts'
 import { queries } from './topics/queries.ts'
 import { services } from './topics/services.ts'
 import { sessions } from './topics/sessions.ts'
@@ -37,6 +38,7 @@ export const topics: readonly Topic[] = [
   agent,
   operator,
   namespaces,
+  peerings,
   access,
   logins,
   config,

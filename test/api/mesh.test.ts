@@ -46,13 +46,7 @@ test('with auto_encrypt, the root is the authority of clients, also as PEM, and 
 
 test('tools that only read find a mesh without members', async () => {
   const { api } = registryWorld()
-  const lists = [
-    'health/connect/web',
-    'health/ingress/web',
-    'catalog/connect/web',
-    'peerings',
-    'exported-services',
-  ]
+  const lists = ['health/connect/web', 'health/ingress/web', 'catalog/connect/web', 'exported-services']
   for (const path of [...lists, 'config/service-defaults', 'connect/intentions']) {
     const { status, headers, json } = await ask(api, `GET /v1/${path}`)
     expect({ path, status, index: headers['X-Consul-Index'], json }).toEqual({
@@ -71,18 +65,6 @@ test('blocking queries for the mesh wait for their whole time', async () => {
   expect(clock.nowMs()).toBe(0)
   clock.advance(11_000)
   expect((await reply).json).toEqual([])
-})
-
-test.each([
-  ['POST /v1/peering/token', 'peering'],
-  ['POST /v1/peering/establish', 'peering'],
-  ['DELETE /v1/peering/x', 'peering'],
-])('%s fails, so that nobody relies on it', async (request, what) => {
-  const { status, text } = await ask(registryWorld().api, request, { body: {} })
-  expect({ status, text }).toEqual({
-    status: 400,
-    text: expect.stringContaining(`Nothing was changed: this release has no ${what}`),
-  })
 })
 
 test.each(['allow', 'deny'] as const)(

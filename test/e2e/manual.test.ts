@@ -37,6 +37,7 @@ const elsewhere: readonly (readonly [pattern: RegExp, reason: string])[] = [
   [/^proconsul (leave|force-leave|reload|exec|keyring|rtt)/, 'the cluster is not made for it'],
   [/^proconsul acl .*=alerts/, 'it needs ACLs'],
   [/kv sync .*-verify|kv revert/, 'it needs a service that reads the keys, or the number of a change'],
+  [/services share -name=vault/, 'it needs a Vault; docs/peering.md runs the command'],
   [/kv:(test|config)\/|test\.token/, 'it needs a test environment'],
   [/^curl -N/, 'it never ends'],
   [/-data-dir=rescue/, 'it needs the files of a diverged server; diverged.test.ts runs it'],
@@ -90,7 +91,7 @@ async function type(examples: readonly Example[], net: string, agent: string): P
   expect(code, `${stdout}\n${stderr}`).toBe(0)
 }
 
-const [tour, datacenters] = [await claimNet(), await claimNet()]
+const [tour, datacenters, peers] = [await claimNet(), await claimNet(), await claimNet()]
 const web = `${tour}.5`
 
 beforeAll(async () => {
@@ -144,6 +145,7 @@ const elsewherePages = [
   'kubernetes.md',
   'logins.md',
   'mesh.md',
+  'peering.md',
 ]
 const pages = readdirSync(join(root, 'docs'))
   .filter((name) => name.endsWith('.md') && !elsewherePages.includes(name))
@@ -201,5 +203,24 @@ test.skipIf(!isReady)('docs/datacenters.md', async () => {
     examples.filter((example) => !staysOn(example)),
     datacenters,
     agent,
+  )
+})
+
+test.skipIf(!isReady)('docs/peering.md', async () => {
+  onTestFailed(() => console.log(output))
+  const examples = examplesOf('docs/peering.md')
+  for (const example of examples.filter(staysOn)) start(example, peers)
+  for (const agent of [`${peers}.2`, `${peers}.3`])
+    await eventually(
+      `${agent} accepts writes of the newest format`,
+      async () =>
+        (await run(['namespace', 'create', `-http-addr=${agent}:8500`, '-name=ready', '-production']))
+          .code === 0,
+      slowMs,
+    )
+  await type(
+    examples.filter((example) => !staysOn(example)),
+    peers,
+    `${peers}.2`,
   )
 })

@@ -191,6 +191,7 @@ const calls: { [Name in keyof Groups]: Calls<Groups[Name]> } = {
     list: [],
     get: ['a'],
     delete: ['a'],
+    update: ['a', { Exports: ['b'] }],
     generateToken: [peer],
     establish: [peer],
     exportedServices: [],

@@ -209,11 +209,15 @@ export const trafficEntries = [
     LegacyCreateTime: 'When it was created.',
     LegacyUpdateTime: 'When it last changed.',
   }),
-  entry('exported-services', 'Which services peers get from the namespace `default` of the primary datacenter.', {
-    Name: 'Always `default`.',
-    Services: 'The exported services.',
-    'Services.Name': 'A service, or `*`.',
-    Consumers: 'Who may use it.',
-    Peer: "The peer's name.",
-  }),
+  entry(
+    'exported-services',
+    'Which services peers get from the namespace `default` of the primary datacenter.',
+    {
+      Name: 'Always `default`.',
+      Services: 'The exported services.',
+      'Services.Name': 'A service, or `*`.',
+      Consumers: 'Who may use it.',
+      Peer: "The peer's name.",
+    },
+  ),
 ]

@@ -186,8 +186,6 @@ const modes = object(
   { Enabled: flag('Whether `MeshGateway.Mode` takes effect.') },
   'The state in this datacenter.',
 )
-const ofPeering = { name: "The peering's name." }
-const noPeering = { isRefused: true, replies: { 400: 'Always, because peering is not supported.' } } as const
 
 export const mesh: Topic = {
   name: 'mesh',
@@ -356,38 +354,5 @@ export const mesh: Topic = {
       details: 'Calls with the mode `local` or `remote` then need a healthy gateway.',
       returns: done,
     }),
-    operation('listExportedServices', 'GET /v1/exported-services', 'List exported services', {
-      read,
-      needs: '`mesh:read`',
-      returns: list(
-        object({
-          Service: "The service's name.",
-          Consumers: object({ 'Peers?': texts('Their names.') }, 'The peers that it is exported to.'),
-        }),
-        'What the `exported-services` entry selects.',
-      ),
-    }),
-    operation('listImportedServices', 'GET /v1/imported-services', 'List imported services', {
-      read,
-      needs: 'none',
-      returns: list(freeForm(), 'Always empty, because there are no peers.'),
-    }),
-    operation('listPeerings', 'GET /v1/peerings', 'List peerings', {
-      details:
-        'Proconsul has no peering; [connect datacenters](../datacenters.md) instead. These endpoints exist for tools that expect them.',
-      read,
-      returns: list(freeForm(), 'Always empty.'),
-    }),
-    operation('readPeering', 'GET /v1/peering/{name}', 'Read a peering', {
-      ...noPeering,
-      parameters: ofPeering,
-      replies: { 404: noPeering.replies[400] },
-    }),
-    operation('deletePeering', 'DELETE /v1/peering/{name}', 'Delete a peering', {
-      ...noPeering,
-      parameters: ofPeering,
-    }),
-    operation('createPeeringToken', 'POST /v1/peering/token', 'Create a peering token', noPeering),
-    operation('establishPeering', 'POST /v1/peering/establish', 'Establish a peering', noPeering),
   ],
 }

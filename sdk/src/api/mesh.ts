@@ -14,6 +14,7 @@ import type {
   EstablishPeeringRequest,
   ExportedService,
   Peering,
+  PeeringLists,
   PeeringTokenRequest,
 } from '../records/peering.ts'
 import { path } from '../transport/query.ts'
@@ -214,6 +215,15 @@ export class Peerings extends Endpoints {
   /** Undefined if there is no such peering. */
   get(name: string, options?: ReadOptions): Read<Peering | undefined> {
     return this.read(path`/v1/peering/${name}`, options, { absent: { data: undefined } })
+  }
+
+  /** Replaces the given lists. False if the peering has changed since `cas`, its `ModifyIndex`. Not in Consul. */
+  update(
+    name: string,
+    lists: PeeringLists,
+    { cas, ...options }: RequestOptions & Partial<Cas> = {},
+  ): Promise<boolean> {
+    return this.write('PUT', path`/v1/peering/${name}`, { options, query: { cas }, body: lists })
   }
 
   delete(name: string, options?: RequestOptions): Promise<void> {

@@ -10,7 +10,7 @@ const routesWithoutCases: Readonly<Record<string, RegExp>> = {
     /^DELETE \/v1\/(acl\/[\w-]+|query|connect\/intentions)\/$|^\w+ \/v1\/(session\/(destroy|renew)\/|agent\/\w+\/deregister\/|acl\/logout)$/,
   'They act on a whole agent or cluster':
     /^PUT \/v1\/(agent\/(leave|reload|join\/|force-leave\/)|snapshot|acl\/bootstrap)$/,
-  'There is no peering': / \/v1\/peering\//,
+  'They need a second cluster, which the tests of peering have': / \/v1\/peering\//,
   'Only Consul Enterprise has them': / \/v1\/(acl\/oidc\/|namespace)/,
   'Only Proconsul has them':
     / \/v1\/(agent\/check\/run\/|catalog\/override|health\/(gone\/|silence)|operator\/notifications\/test|config-(batch|accept-primary)|connect\/mesh-gateway-modes)$/,
@@ -24,7 +24,7 @@ const fieldsWithoutCases: Readonly<Record<string, RegExp>> = {
   'Only answers have them':
     /^(agent service\.Datacenter|catalog\.Check\.(Service(Name|Tags)|Definition\.TTL)|session\.ID|token\.AuthMethod|mesh\.Name)$|^(api-gateway|\w+-route)\.Status/,
   'They are other names of fields with cases': /^(agent service\.Service|ttl check\.CheckID)$/,
-  'They need Consul Enterprise or peering':
+  'They need Consul Enterprise or a peer':
     /(Namespace|Partition|Peer(Name)?|SamenessGroup)$|\.(FailoverPolicy|Failover\.Policy|PrioritizeByLocality|RateLimits|ExtAuthz|ExtProc)\b/,
   'We refuse them':
     /\.(AI|Script|EnvoyExtensions|Envoy\w+JSON|JWT)\b|^agent service\.Proxy\.TransparentProxy$|^service-defaults\.Destination|^api-gateway\.(TLS|Listeners\.(Override|Default|TLS\.SDS))$|-route\..*Services\.TLS$/,

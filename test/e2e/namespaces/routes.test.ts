@@ -54,10 +54,12 @@ const bodiesWith = (mark: string): Record<string, unknown> => ({
   'agent/check/register': { Name: mark, TTL: '1h', Status: 'passing' },
   'catalog/override': { Node: 'x', Maintenance: mark },
   'health/silence': { Node: 'x', Reason: mark, TTL: '1h' },
+  'peering/': { Exports: [mark] },
 })
 const bodies: Record<string, unknown> = {
   ...bodiesWith('other'),
   'catalog/deregister': { Node: 'x' },
+  'peering/token': { PeerName: 'x' },
   'agent/check/update/': { Status: 'passing' },
   query: { Name: 'x', Service: { Service: 'x' } },
   'query/': { Name: 'y', Service: { Service: 'x' } },
@@ -81,7 +83,7 @@ async function call(
 }
 
 const lists =
-  'kv/?recurse internal/ui/nodes session/list query catalog/overrides health/silences agent/services agent/checks'.split(
+  'kv/?recurse internal/ui/nodes session/list query catalog/overrides health/silences agent/services agent/checks peerings'.split(
     ' ',
   )
 const decoys = () =>
@@ -108,6 +110,7 @@ beforeAll(async () => {
     'the server is in its catalog',
     async () => (await agent.get<object[]>('/v1/health/service/consul')).length,
   )
+  await send(agent, 'POST /v1/peering/token', { PeerName: 'x' })
   for (const [path, body] of Object.entries(bodiesWith('decoy')))
     await agent.put(`/v1/${path.replace(/\/$/, '/x')}`, body as object)
   ids.session = JSON.parse(
@@ -127,7 +130,7 @@ afterAll(async () => {
 test('only routes about the cluster, its agents and its ACLs are shared', () => {
   const areas = [
     '(internal/)?acl/|internal/ui/(oidc-auth-methods|leaders|namespaces)|namespace',
-    'status/|operator/|snapshot|coordinate/|catalog/datacenters|internal/(raft/|conditions|consul-agents)|peering|imported-services',
+    'status/|operator/|snapshot|coordinate/|catalog/datacenters|internal/(raft/|conditions|consul-agents)',
     'agent/(self|version|host|metrics|monitor|leave|reload|maintenance|members|join/|force-leave/|token/)',
     '(internal/)?connect/ca/|agent/connect/(ca/roots|authorize)',
   ]
