@@ -7012,7 +7012,7 @@ export interface PreparedQuery {
       /** Datacenters and peers to try in order, instead of `NearestN` and `Datacenters`. */
       Targets?: Array<{
         /** The name of a peer, instead of `Datacenter`. Peers that are `FAILING` are tried last. */
-        Peer: string
+        Peer?: string
         /** The name of a datacenter. */
         Datacenter?: string
       }> | null
@@ -7032,7 +7032,7 @@ export interface PreparedQuery {
     /** Finds the service's proxies and native instances. */
     Connect?: boolean
     /** Searches the imports from this peer instead of the local instances. Not with `Connect`. */
-    Peer: string
+    Peer?: string
     /** Not supported; leave it empty. */
     SamenessGroup?: string
   }

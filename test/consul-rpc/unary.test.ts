@@ -60,14 +60,17 @@ test('the leadership moves to the server that is named', async () => {
   await expect(call(transfer)).rejects.toMatchObject({ details: 'cannot find peer' })
 })
 
-test('there are no peerings and no exported services', async () => {
-  const call = await serve(() => expect.unreachable())
+test('the lists about peers are empty, and that of peerings fails once there is one', async () => {
+  let status = 200
+  const call = await serve(async () => ({ status, headers: {}, body: Buffer.alloc(0) }))
   const lists = [
     'peering.PeeringService/PeeringList',
     'peering.PeeringService/TrustBundleListByService',
     'configentry.ConfigEntryService/GetResolvedExportedServices',
   ]
   for (const list of lists) expect(await call(`/hashicorp.consul.internal.${list}`)).toHaveLength(0)
+  status = 400
+  await expect(call(`/hashicorp.consul.internal.${lists[0]}`)).rejects.toThrow('cannot read peerings')
 })
 
 test('an empty list blocks for a caller that knows it, until its time is over', async () => {

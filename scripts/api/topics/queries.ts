@@ -30,11 +30,11 @@ const query = exchanged('PreparedQuery', 'A stored search for instances.', prepa
   Connect: "Finds the service's proxies and native instances.",
   DNS: 'For DNS answers.',
   TTL: 'Such as `10s`.',
-  'Service.Peer': text(
+  'Service.Peer?': text(
     'Searches the imports from this [peer](../peering.md) instead of the local instances. Not with `Connect`.',
   ),
   'Service.SamenessGroup?': text(unsupported),
-  'Service.Failover.Targets.Peer': text(
+  'Service.Failover.Targets.Peer?': text(
     'The name of a peer, instead of `Datacenter`. Peers that are `FAILING` are tried last.',
   ),
 })
