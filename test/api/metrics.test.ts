@@ -86,3 +86,15 @@ test('without a retention time, Prometheus receives only a comment with the reas
     '# Prometheus is not enabled since its retention time is not positive; see telemetry.prometheus_retention_time\n',
   )
 })
+
+test('a gauge with labels has one heading, and a sample for each of its values', async () => {
+  const { api, telemetry } = agentWith(true)
+  telemetry.labelledGauge('peering.healthy', () =>
+    ['a', 'b'].map((peer_name, value) => ({ labels: { peer_name }, value })),
+  )
+  const { text } = await ask(api, 'GET /v1/agent/metrics?format=prometheus')
+  expect(text).toContain(`# TYPE consul_peering_healthy gauge
+consul_peering_healthy{peer_name="a"} 0
+consul_peering_healthy{peer_name="b"} 1
+`)
+})

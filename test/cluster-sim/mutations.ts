@@ -296,11 +296,11 @@ export const mutations: Readonly<Record<string, Mutation>> = {
     replace: `if (known) return root.directory`,
     effect: 'DNS answers for a namespace with the instances of default.',
   },
-  'new-stream-clears-imports': {
-    file: 'src/features/peering/core/inbox.ts',
-    find: `? this.#messages.get(name) : noInstances`,
-    replace: `? (this.#messages.get(name) ?? noInstances) : noInstances`,
-    effect: "After each reconnection, a peer's services are empty until their messages arrive.",
+  'imports-vanish-with-link': {
+    file: 'src/features/peering/state/peerings.ts',
+    find: `each !== undefined && !each.isListAwaited`,
+    replace: `each !== undefined && !each.isListAwaited && each.state !== 'FAILING'`,
+    effect: "A peer's services are empty while its link is down.",
   },
   'withdrawal-during-outage-missed': {
     file: 'src/features/peering/link/importer.ts',

@@ -5,6 +5,7 @@
 import { Agent } from 'node:http'
 import { Dice } from '../../model/run/dice.ts'
 import { externalNode } from '../cluster/config.ts'
+import type { Host } from '../cluster/host.ts'
 import { describeReply, jsonOf, send, type Reply, type Sending } from '../cluster/http.ts'
 import type { Machine } from '../host/world.ts'
 import type { Run } from '../run.ts'
@@ -65,7 +66,9 @@ export class Peers {
   async setUp(): Promise<void> {
     const { cluster } = this.#run
     await cluster.insist('PUT /v1/namespace', { body: { Name: 'mirror' } })
-    const home: Side = { name: 'home', ask: (line, sending) => cluster.anyHost().ask(line, sending) }
+    // An agent of the last release cannot manage peerings.
+    const current = (host: Host): Host => (host.isOld ? this.#dice.pick(cluster.servers) : host)
+    const home: Side = { name: 'home', ask: (line, sending) => current(cluster.anyHost()).ask(line, sending) }
     const mirror: Side = {
       name: 'mirror',
       ask: (line, sending) => home.ask(line.replace(' /', ' /ns/mirror/'), sending),
