@@ -142,6 +142,20 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: 'The service {{ with $labels.namespace }}{{ . }}/{{ end }}{{ $labels.service_name }} in {{ $labels.job }} is flapping; "proconsul health history" shows why'
+      - record: namespace:consul_peering_healthy:relabeled
+        expr: >-
+          (consul_peering_healthy unless on (job, instance, namespace) up)
+          or label_replace(consul_peering_healthy and on (job, instance, namespace) up,
+            "namespace", "$1", "exported_namespace", "(.*)")
+      # Only the leader has the series. With `ALERTS`, the alert stays while there is no leader to say that the link works.
+      - alert: ProconsulPeeringDown
+        expr: >-
+          max by (job, namespace, peer_name) (namespace:consul_peering_healthy:relabeled == 0
+          or (ALERTS{alertname="ProconsulPeeringDown", alertstate="firing"} unless on (job) consul_server_isLeader == 1))
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: 'The peering {{ with $labels.namespace }}{{ . }}/{{ end }}{{ $labels.peer_name }} of {{ $labels.job }} is down, so its imports may be outdated; "proconsul peering read" shows why'
       - alert: ProconsulCatalogMetricsOmitted
         expr: max by (job) (consul_catalog_metrics_omitted) > 0
         for: 15m

@@ -141,6 +141,32 @@ const cases = [
     ],
     fires: ['ProconsulServiceDown', 'ProconsulServiceFlapping'],
   },
+  ...(
+    [
+      ['is down', '0x300', '1x300', ['ProconsulPeeringDown']],
+      [
+        'was down when the leader was lost',
+        '0x200 stale',
+        '1x200 0x99',
+        ['ProconsulPeeringDown', 'ProconsulNoLeader'],
+      ],
+      ['has only just gone down', '1x239 0x10', '1x300', []],
+      ['is back', '0x235 1x10', '1x300', []],
+      ['was down and is deleted', '0x235 stale', '1x300', []],
+    ] as const
+  ).map(([what, healthy, isLeader, fires]) => ({
+    name: `a peering that ${what}`,
+    series: [
+      { series: `consul_peering_healthy{${labels}, peer_name="east", peer_id="1"}`, values: healthy },
+      {
+        series: `consul_peering_healthy{${labels}, peer_name="east", peer_id="2", namespace="dev"}`,
+        values: '1x200 stale',
+      },
+      { series: `consul_server_isLeader{${labels}}`, values: isLeader },
+      ...backups('0+60x300'),
+    ],
+    fires,
+  })),
   { name: 'no backup at all', series: [], fires: ['ProconsulBackupMissing'] },
 ]
 
@@ -170,4 +196,17 @@ test.each(['', 'infra'])('alerts have only our namespace if the scrape attaches 
     `consul_service_state{${down}, ${attached && 'exported_'}namespace="dev"}`,
   ].map((name) => ({ series: name, values: '1x300' }))
   await expectFiring([...series, ...backups('0+60x300')], 'namespace', ['', 'dev'])
+})
+
+test.each(['', 'infra'])('each peering has its own alert if the scrape attaches "%s"', async (attached) => {
+  const target = attached ? `${labels}, namespace="${attached}"` : labels
+  const up = [`up{${target}}`, `consul_server_isLeader{${target}}`].map((series) => ({
+    series,
+    values: '1x300',
+  }))
+  const down = ['', `, ${attached && 'exported_'}namespace="dev"`].map((namespace) => ({
+    series: `consul_peering_healthy{${target}, peer_name="east"${namespace}}`,
+    values: '0x300',
+  }))
+  await expectFiring([...up, ...down, ...backups('0+60x300')], 'namespace', ['', 'dev'])
 })
