@@ -3316,6 +3316,26 @@ export interface Endpoints {
     /** Those in which the token has a right: `default`, and then the others by name. */
     response: NamespaceSummary[]
   }
+  /** Summarize the imports of all peers */
+  'GET /v1/internal/ui/peers': {
+    path: Record<string, never>
+    query: {
+      /** Adds `Totals`. */
+      totals?: true
+      /** Only this peer, with its `Imports`. */
+      'imports-of'?: string
+      dc?: string
+      stale?: true
+      max_stale?: string
+      cached?: true
+      consistent?: true
+      leader?: true
+      ns?: string
+    }
+    body: undefined
+    /** By name. Without `peering:read`, only those of which the token sees a shared name or a requested import. */
+    response: PeerSummary[]
+  }
   /** List open alerts */
   'GET /v1/internal/ui/alerts': {
     path: Record<string, never>
@@ -7495,6 +7515,70 @@ export interface LoginChoice {
   Datacenter: string
   /** `local` or `global`. */
   TokenLocality: string
+}
+
+/** A name that answers with the instances of a peer. */
+export interface SharedName {
+  /** Its name. */
+  Name: string
+  /** Its imported instances. One without a check counts as passing. */
+  Instances: {
+    /** All checks pass. */
+    passing: number
+    /** A check warns. */
+    warning: number
+    /** A check fails. */
+    critical: number
+  }
+  /** Its first message has not been stored yet, so lookups fail. */
+  Awaited?: boolean
+  /** The local instances of this name, which no lookup returns. */
+  LocalInstances: number
+  /** The first 20 of their nodes. */
+  LocalNodes: string[]
+}
+
+/** An imported service. */
+export interface ImportSummary {
+  /** Its name. */
+  Name: string
+  /** Its imported instances. One without a check counts as passing. */
+  Instances: {
+    /** All checks pass. */
+    passing: number
+    /** A check warns. */
+    warning: number
+    /** A check fails. */
+    critical: number
+  }
+  /** Its first message has not been stored yet, so lookups fail. */
+  Awaited?: boolean
+}
+
+/** A peering with the health of its imports. */
+export interface PeerSummary {
+  /** Our name for the peer. */
+  Name: string
+  /** Unless it is `ACTIVE`, the counts are the last known ones. */
+  State: 'PENDING' | 'ESTABLISHING' | 'ACTIVE' | 'FAILING' | 'TERMINATED'
+  /** Its shared names. */
+  SharedNames: SharedName[]
+  /** With `totals`: the sums of its imports. */
+  Totals?: {
+    /** The services with an instance. */
+    Services: number
+    /** Their instances. */
+    Instances: {
+      /** All checks pass. */
+      passing: number
+      /** A check warns. */
+      warning: number
+      /** A check fails. */
+      critical: number
+    }
+  }
+  /** With `imports-of`: those with an instance, by name. */
+  Imports?: ImportSummary[]
 }
 
 /** A change of leader. */

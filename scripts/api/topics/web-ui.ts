@@ -178,6 +178,35 @@ const asked = {
   'Namespace?': 'The namespace that it applies in, if that is not `default`.',
 }
 
+const importFields = {
+  Name: 'Its name.',
+  Instances: object(counts, 'Its imported instances. One without a check counts as passing.'),
+  'Awaited?': flag('Its first message has not been stored yet, so lookups fail.'),
+}
+const peerSummary = model('PeerSummary', 'A peering with the health of its imports.', {
+  Name: 'Our name for the peer.',
+  State: choice(
+    ['PENDING', 'ESTABLISHING', 'ACTIVE', 'FAILING', 'TERMINATED'],
+    'Unless it is `ACTIVE`, the counts are the last known ones.',
+  ),
+  SharedNames: list(
+    model('SharedName', 'A name that answers with the instances of a peer.', {
+      ...importFields,
+      LocalInstances: integer('The local instances of this name, which no lookup returns.'),
+      LocalNodes: texts('The first 20 of their nodes.'),
+    }),
+    'Its shared names.',
+  ),
+  'Totals?': object(
+    { Services: integer('The services with an instance.'), Instances: object(counts, 'Their instances.') },
+    'With `totals`: the sums of its imports.',
+  ),
+  'Imports?': list(
+    model('ImportSummary', 'An imported service.', importFields),
+    'With `imports-of`: those with an instance, by name.',
+  ),
+})
+
 const reading = { read: 'blocking', needs: seesInstances } as const
 const readingKeys = { read: 'blocking', needs: 'as for listing keys' } as const
 const incomplete = { 'X-Proconsul-Incomplete': '`true` if some agents are not covered.' }
@@ -269,6 +298,18 @@ export const webUi: Topic = {
         ),
       },
     ),
+    operation('listPeerHealth', 'GET /v1/internal/ui/peers', 'Summarize the imports of all peers', {
+      read: 'modes',
+      needs: seesInstances,
+      parameters: {
+        'totals?': present('Adds `Totals`.'),
+        'imports-of?': 'Only this peer, with its `Imports`.',
+      },
+      returns: list(
+        peerSummary,
+        'By name. Without `peering:read`, only those of which the token sees a shared name or a requested import.',
+      ),
+    }),
     operation('listOpenAlerts', 'GET /v1/internal/ui/alerts', 'List open alerts', {
       ...reading,
       parameters: { 'count?': present('Leaves `Alerts` empty.') },

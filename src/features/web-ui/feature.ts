@@ -1,4 +1,4 @@
-/** Data that only the web UI needs: past leaders, recent key changes, and the contents of a KV folder. */
+/** Data that only the web UI needs: past leaders, recent key changes, the contents of a KV folder, and the health of imports. */
 import type { Feature } from '../feature.ts'
 import { webUiRoutes } from './routes.ts'
 

@@ -41,6 +41,10 @@ export async function listNamespaces(context: RegistryContext, call: Call): Prom
   return (await import('./list-namespaces.ts')).listNamespaces(context, call)
 }
 
+export async function listPeers(context: RegistryContext, call: Call): Promise<ApiReply> {
+  return (await import('./list-peers.ts')).listPeers(context, call)
+}
+
 export function listKeyChanges(context: RegistryContext, call: Call): Promise<ApiReply> {
   const limit = limitOf(call)
   const access = call.rights.isListingRestricted ? 'list' : 'read'

@@ -17,6 +17,11 @@ export const webUiRoutes: readonly FeatureRoute<WebUiApi, RegistryContext>[] = [
     permission: 'by-record',
     exposes: ['/v1/health/state/', '/v1/health/service/', '/v1/health/node/'],
   }),
+  get('/v1/internal/ui/peers', (api) => api.listPeers, {
+    namespaces: 'each',
+    permission: 'by-record',
+    exposes: ['/v1/peerings', '/v1/health/service/'],
+  }),
   ...sharing({ namespaces: 'each', permission: 'by-record', exposes: ['/v1/kv/'] }, [
     get('/v1/internal/ui/key-changes', (api) => api.listKeyChanges),
     get('/v1/internal/ui/folder', (api) => api.readFolder),

@@ -1,0 +1,81 @@
+import { expect, test } from 'vitest'
+import { tokens } from '../../support/access-control.ts'
+import { ask, registryWorld } from '../../support/api-world.ts'
+import { imported, peersIn } from '../peering/reads/imports.ts'
+
+const nodes = 'node_prefix "" { policy = "read" }'
+const rules = {
+  root: 'node_prefix "" { policy = "write" } service_prefix "" { policy = "write" } peering = "read"',
+  mail: `${nodes} service "Mail" { policy = "read" }`,
+  db: `${nodes} service "db" { policy = "read" }`,
+  oneNode: 'node "n2" { policy = "read" } service_prefix "" { policy = "read" }',
+  operator: 'operator = "read" service_prefix "" { policy = "read" }',
+}
+const counts = (passing: number, warning = 0, critical = 0) => ({ passing, warning, critical })
+
+async function world() {
+  const { api, registry } = registryWorld({}, tokens(rules).access)
+  const peers = peersIn((command) => registry.write(command))
+  await ask(api, 'PUT /v1/catalog/register', {
+    body: { Node: 'here', Address: '10.0.0.1', Service: { Service: 'mail' } },
+    headers: { 'x-consul-token': 'root' },
+  })
+  await peers.create('east', { state: 'FAILING', sharedNames: ['mail'] })
+  await peers.create('west')
+  await peers.put(
+    imported('Mail', 1),
+    imported('Mail', 2, { status: 'critical' }),
+    imported('db', 1, { status: 'none' }),
+    imported('db', 3, { status: 'warning' }),
+  )
+  const get = (query: string, token = 'root') =>
+    ask(api, `GET /v1/internal/ui/peers?${query}`, { headers: { 'x-consul-token': token } })
+  return { peers, get }
+}
+
+test('a datacenter without peerings has an empty list', async () => {
+  expect((await ask(registryWorld().api, 'GET /v1/internal/ui/peers?totals')).json).toEqual([])
+})
+
+test('shared names are always listed, and other imports only on request', async () => {
+  const { get } = await world()
+  const mail = { Name: 'Mail', Instances: counts(1, 0, 1) }
+  const east = {
+    Name: 'east',
+    State: 'FAILING',
+    SharedNames: [{ ...mail, LocalInstances: 1, LocalNodes: ['here'] }],
+  }
+  expect((await get('')).json).toEqual([east, { Name: 'west', State: 'ACTIVE', SharedNames: [] }])
+  expect((await get('totals')).json).toMatchObject([
+    { Totals: { Services: 2, Instances: counts(2, 1, 1) } },
+    { Totals: { Services: 0, Instances: counts(0) } },
+  ])
+  expect((await get('imports-of=east')).json).toEqual([
+    { ...east, Imports: [{ Name: 'db', Instances: counts(1, 1) }, mail] },
+  ])
+})
+
+test('a new peering does not show the rows of its predecessor', async () => {
+  const { peers, get } = await world()
+  await peers.delete('east')
+  await peers.create('east', { isListAwaited: true, sharedNames: ['mail'] })
+  expect((await get('imports-of=east')).json).toMatchObject([
+    { SharedNames: [{ Awaited: true, Instances: counts(0) }], Imports: [] },
+  ])
+})
+
+test.for([
+  ['mail', '', [{ Name: 'east', SharedNames: [{ Name: 'Mail' }] }]],
+  ['db', '', []],
+  ['db', 'imports-of=east', [{ SharedNames: [], Imports: [{ Name: 'db' }] }]],
+  [
+    'oneNode',
+    'totals',
+    [{ SharedNames: [{ LocalNodes: [] }], Totals: { Services: 1, Instances: counts(0, 0, 1) } }],
+  ],
+  ['operator', 'totals', [{ SharedNames: [], Totals: { Services: 0 } }, { Name: 'west' }]],
+] as const)('the token %s sees only what it may read, with %j', async ([token, query, expected]) => {
+  const { json, headers } = await (await world()).get(query, token)
+  expect(json).toMatchObject(expected)
+  expect(headers['X-Consul-Results-Filtered-By-Acls']).toBe('true')
+})
