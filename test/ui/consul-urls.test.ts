@@ -26,6 +26,7 @@ test.each([
   ['dc1/services?filter=pay&status=critical', 'services?search=pay&status=critical'],
   ['dc1/services?sort=Name:asc', 'services?sort=name'],
   ['dc1/services/web/instances?filter=v2', 'services/web?search=v2'],
+  ['dc1/peers/east/imported-services', 'peers/east'],
   ['dc1/services/web/topology', 'services/web'],
   ['dc1/services/web/instances/host-1/web-1/health-checks', 'services/web?search=web-1'],
   ['dc1/services/web/host-1/web-1', 'services/web?search=web-1'],

@@ -72,9 +72,17 @@ test.each([
   [[ofClients, outdated('s', ['a'])], 'health-outdated warning'],
   [[{ Node: 's', Code: 'disk-low', Message: 'low', Severity: 'action' }], 'servers-in-trouble warning 1'],
   [[{ Node: 's', Code: 'notifications-failing', Message: '500' }], 'notifications warning'],
+  [[{ Node: 's', Code: 'peering-down', Message: 'down', Peer: 'east' }], 'peerings warning'],
+  [[{ Node: 's', Code: 'peering-port-closed', Message: 'busy' }], 'servers-in-trouble warning 1'],
 ])('a condition that needs action replaces "All is well": %j', (rows, expected) =>
   expect(verdict({}, rows)).toBe(expected),
 )
+
+test('the condition of a peering concerns its peers, and not the leader that reports it', () => {
+  const groups = groupConditions(['east', 'west'].map((Peer) => ({ Node: 's', Code: 'peering-down', Peer })))
+  expect(groups).toMatchObject([{ peers: [{ name: 'east' }, { name: 'west' }] }])
+  expect(concerning(groups, ['s'])).toEqual([])
+})
 
 test('servers and clients with one code are one group, and a node gets only its own message', () => {
   const groups = groupConditions([ofClients, { Node: 's', Code: 'files-full', Message: 'also full' }])

@@ -3,7 +3,7 @@ import type { ComponentChildren } from 'preact'
 import type { OpenAlert } from '../api.d.ts'
 import { SilenceLabel, askToSilence, useSilence } from '../catalog/silences.tsx'
 import type { Actions } from '../parts/actions.tsx'
-import { nodeLink, serviceLink, viewLink } from '../parts/addresses.ts'
+import { nodeLink, peerLink, serviceLink, viewLink } from '../parts/addresses.ts'
 import { clusterNow } from '../parts/clock.ts'
 import { dateOf, lengthOf, list, say, sentence, verbatim } from '../parts/language.tsx'
 import { StateMark } from '../parts/states.tsx'
@@ -18,14 +18,14 @@ interface Props {
 }
 
 export function AlertRow({ alert, isCause, actions }: Props): ComponentChildren {
-  const { Kind: kind, Name: name, Status: status, Since: since } = alert
+  const { Kind: kind, Name: name, Status: status, Since: since, Peer: peer } = alert
   const sameMessages = Map.groupBy(alert.Messages, ({ Title, Text }) => `${Title}\n${Text}`)
   return (
     <div class="row cells open-alert">
       <StateMark state={status} label="" />
       <span class="name">
-        <a href={links[kind](name)}>
-          <b>{verbatim(name)}</b>
+        <a href={peer ? peerLink(peer) : links[kind](name)}>
+          <b>{verbatim(peer ? `${name} · ${peer}` : name)}</b>
         </a>
         {kind !== 'service' && <span class="kind">{say(kind === 'node' ? 'node' : 'alertOfCondition')}</span>}
         {isCause && <span class="kind likely">{say('likelyCause')}</span>}

@@ -16,7 +16,7 @@ const keyOf = (kind: string, name: string): string => `${kind} ${name.toLowerCas
 export const alertsOf = ({ head, victims }: AlertGroup): readonly OpenAlert[] =>
   'Kind' in head ? [head, ...victims] : victims
 
-export const idOf = ({ Kind, Name }: OpenAlert): string => `${Kind} ${Name}`
+export const idOf = ({ Kind, Name, Peer }: OpenAlert): string => `${Kind} ${Name}${Peer ? ` ${Peer}` : ''}`
 
 /** Groups with a critical alert come first. Among them, causes keep the overview's order, and single alerts follow in theirs. */
 export function folded(alerts: readonly OpenAlert[], incidents: readonly Incident[]): readonly AlertGroup[] {

@@ -10,6 +10,8 @@ export interface ConditionGroup {
   readonly count: number
   /** Those of `nodes` that are servers. */
   readonly servers: readonly string[]
+  /** The affected peerings, if the user may list them. */
+  readonly peers?: readonly { name: string; namespace: string | undefined }[]
   /** A message without `node` is about several. */
   readonly messages: readonly { node: string | undefined; text: string }[]
 }
@@ -23,6 +25,10 @@ export const needsAction = ({ severity }: ConditionGroup): boolean => severity =
 
 /** A failing watch does not indicate a problem with its server. */
 export const isOfNotifications = ({ code }: ConditionGroup): boolean => code.startsWith('notifications-')
+
+/** The leader reports these, but they say nothing about that server. */
+export const isOfPeerings = ({ code }: Pick<ConditionGroup, 'code'>): boolean =>
+  /^(?:peering-(?:down|incomplete)$|shared-name-)/.test(code)
 
 export const freezesHealth = ({ code }: ConditionGroup): boolean => freezing.has(code)
 
@@ -63,6 +69,11 @@ function groupOf(code: string, rows: readonly Condition[]): ConditionGroup {
     const [fullest] = rows.toSorted((a, b) => b.Message.length - a.Message.length)
     const messages = [{ node: undefined, text: fullest?.Message ?? '' }]
     return { code, severity, nodes, count: nodes.length, servers: [], messages }
+  }
+  if (isOfPeerings({ code })) {
+    const peers = rows.flatMap(({ Peer: name, Namespace: namespace }) => (name ? { name, namespace } : []))
+    const messages = rows.map(({ Message }) => ({ node: undefined, text: Message }))
+    return { code, severity, nodes: [], count: 0, servers: [], peers, messages }
   }
   // Older servers send a row for each node.
   const nodes = [...new Set(rows.flatMap(({ Node, Nodes }) => Nodes ?? [Node]))]

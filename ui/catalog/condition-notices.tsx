@@ -4,7 +4,8 @@ import { useMemo } from 'preact/hooks'
 import { useOptional } from '../data/live.ts'
 import { request } from '../data/request.ts'
 import { link } from '../history/names.tsx'
-import { nodeLink } from '../parts/addresses.ts'
+import { defaultNamespace } from '../namespaces/rules.ts'
+import { namedNamespace, nodeLink, peerLink } from '../parts/addresses.ts'
 import { classes } from '../parts/classes.ts'
 import { list, say, sentence } from '../parts/language.tsx'
 import { groupConditions, needsAction, type ConditionGroup } from './condition-groups.ts'
@@ -27,6 +28,11 @@ const titles = [
   [/^(?:files-failing|log-incomplete|cache-not-saved)$/, 'ofWriting'],
   [/^health-outdated$/, 'healthIsOutdated'],
   [/^(?:catalog-refuses|registration-refused|token-refused)$/, 'ofToken'],
+  [/^peering-down$/, 'ofPeeringDown'],
+  [/^peering-incomplete$/, 'ofPeeringIncomplete'],
+  [/^peering-port-closed$/, 'ofPeeringPort'],
+  [/^shared-name-conflict$/, 'ofSharedNameConflict'],
+  [/^shared-name-empty$/, 'ofSharedNameEmpty'],
   [/^proxy-/, 'ofProxy'],
   [/^docker-/, 'ofEngine'],
   [/^kubernetes-/, 'ofKubernetes'],
@@ -47,15 +53,31 @@ export function ConditionNotices({ groups }: { groups: readonly ConditionGroup[]
   return groups.map((group) => <ConditionNotice key={group.code} group={group} />)
 }
 
+/** Conditions are those of all namespaces, so the link must not stay in the one that is shown. */
+const linkToPeer = ({
+  name,
+  namespace,
+}: {
+  name: string
+  namespace: string | undefined
+}): ComponentChildren =>
+  link(
+    peerLink(name, namespace ?? (namedNamespace() && defaultNamespace)),
+    namespace ? `${namespace}/${name}` : name,
+  )
+
 export function ConditionNotice({ group }: { group: ConditionGroup }): ComponentChildren {
-  const { code, nodes, count, messages } = group
+  const { code, nodes, count, messages, peers } = group
   const [, title = 'ofAgent'] = titles.find(([pattern]) => pattern.test(code)) ?? []
   const [first, ...others] = messages.map(({ node, text }) => {
     const state = <span lang="en">{text}</span>
     return <p>{node === undefined || count === 1 ? state : sentence('isNow', { name: node, state })}</p>
   })
-  const names = list(nodes.slice(0, namesMax).map((node) => link(nodeLink(node), node)))
-  const more = count - Math.min(namesMax, nodes.length)
+  const shown =
+    peers?.slice(0, namesMax).map(linkToPeer) ??
+    nodes.slice(0, namesMax).map((node) => link(nodeLink(node), node))
+  const names = list(shown)
+  const more = (peers?.length ?? count) - shown.length
   const where = more > 0 ? sentence('andMore', { names, count: more }) : names
   const isUrgent = needsAction(group)
   return (

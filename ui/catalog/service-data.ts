@@ -29,10 +29,16 @@ export interface ServiceData {
 /** Keeps the URL short if every proxy has a name of its own. */
 const proxyNamesMax = 20
 
+/** The page shows the real status of protected instances, regardless of their metadata. */
+const selectionOf = (service: string) =>
+  ({ path: { service }, query: { 'protect-status': 'critical' } }) as const
+
+export const useInstances = (name: string, isNeeded = true): Live<Instance[]> =>
+  useLive(isNeeded && request('GET /v1/health/service/{service}', selectionOf(name)))
+
 export function useServiceData(name: string): ServiceData {
-  // The page shows the real status of protected instances, regardless of their metadata.
-  const selection = { path: { service: name }, query: { 'protect-status': 'critical' } } as const
-  const instances = useLive(request('GET /v1/health/service/{service}', selection))
+  const selection = selectionOf(name)
+  const instances = useInstances(name)
   const proxies = useOptional(isInDefault() && request('GET /v1/health/connect/{service}', selection), 3_000)
   const graph = useOptional(
     request('GET /v1/internal/ui/graph', { query: { service: name, 'caller-failures': true } }),

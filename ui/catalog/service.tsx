@@ -12,6 +12,8 @@ import { say, sentence, verbatim } from '../parts/language.tsx'
 import { useTitle } from '../parts/navigation.ts'
 import { dashboardOf } from '../parts/self.ts'
 import { Absence } from '../parts/visibility.tsx'
+import { ImportedService } from '../peers/imported-service.tsx'
+import { useSharedNames } from '../peers/summaries.ts'
 import { ConditionNotices } from './condition-notices.tsx'
 import { ServiceConsumers } from './consumers.tsx'
 import { InstanceList, addressOf } from './instances.tsx'
@@ -19,7 +21,7 @@ import { healthyOf, totalOf, type Listed } from './listed.ts'
 import { CallFailures, MeshSections } from './mesh-part.tsx'
 import { AbsentOverrides, targetOf, useOverrides } from './overrides.tsx'
 import { ProtectionNotice } from './protection.tsx'
-import { useServiceData } from './service-data.ts'
+import { useInstances, useServiceData } from './service-data.ts'
 import { DismissButton, caveatOf, lossOf, type Loss } from './service-health.tsx'
 import { HowToRegister } from './services.tsx'
 import { SilenceButton, SilenceCard } from './silences.tsx'
@@ -30,6 +32,15 @@ import { InstanceShare, ShiftButton, TrafficCards, WeightButton, useTraffic } fr
 const tagsAboveMax = 80
 
 export function ServiceDetail({ name }: { name: string }): ComponentChildren {
+  const shared = useSharedNames().find(({ Name }) => Name.toLowerCase() === name.toLowerCase())
+  // The instances may arrive before the shared names. Shown as local ones, they would get buttons that drain
+  // or deregister whatever has their ID on a local node of the same name.
+  const [first] = useInstances(name, !shared).value ?? []
+  const peer = shared?.peer.Name ?? first?.Service.PeerName
+  return peer ? <ImportedService peer={peer} name={name} isShared /> : <LocalService name={name} />
+}
+
+function LocalService({ name }: { name: string }): ComponentChildren {
   useTitle(name)
   const actions = useActions()
   const data = useServiceData(name)

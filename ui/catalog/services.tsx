@@ -1,7 +1,7 @@
 /** The list of all services. */
 import type { ComponentChildren } from 'preact'
 import { useMemo } from 'preact/hooks'
-import type { Check } from '../api.d.ts'
+import type { Check, SharedName } from '../api.d.ts'
 import { useNamespaces } from '../data/namespaces.ts'
 import { facts } from '../history/names.tsx'
 import { Past } from '../history/past.tsx'
@@ -17,6 +17,9 @@ import { useTitle } from '../parts/navigation.ts'
 import { toneOf } from '../parts/states.tsx'
 import { mayOmit } from '../parts/visibility.tsx'
 import { isFailure, stateOfCounts, worstState } from '../parts/vocabulary.ts'
+import { ImportRow, shownStateOf } from '../peers/import-row.tsx'
+import { withSharedNames, type Imported } from '../peers/imports.ts'
+import { useSharedNames } from '../peers/summaries.ts'
 import { unexpected, worstChecksFirst } from './causes.ts'
 import { freezesHealth } from './condition-groups.ts'
 import { ConditionNotices, useConditions } from './condition-notices.tsx'
@@ -39,7 +42,9 @@ import { ShortTagList } from './tags.tsx'
 export function ServiceList(): ComponentChildren {
   useTitle(say('services'))
   useSilences()
-  const { services, isLoaded, summaries } = useServiceHealth()
+  const { services: local, isLoaded, summaries } = useServiceHealth()
+  const shared = useSharedNames()
+  const services = useMemo(() => withSharedNames(local, shared), [local, shared])
   // Users without permissions do not even see the servers.
   const hasOnlyServers = services.length > 0 && services.every(({ Name }) => Name === 'consul')
   return (
@@ -61,19 +66,30 @@ export function ServiceList(): ComponentChildren {
   )
 }
 
-function ServiceRows({ services }: { services: readonly Listed[] }): ComponentChildren {
-  const found = useInstanceSearch(searchWords())
+function ServiceRows({
+  services,
+}: {
+  services: readonly (Listed | Imported<SharedName>)[]
+}): ComponentChildren {
+  const { textOf, isFound } = searchableServices(useInstanceSearch(searchWords()))
   const failing = useFailingChecks()
   const checks = useMemo(() => unexpected(failing ?? []), [failing])
   return (
     <Listing
       kind="services"
       items={services}
-      {...searchableServices(found)}
+      textOf={(each) => ('peer' in each ? `${each.Name} ${each.peer.Name}` : textOf(each))}
+      isFound={(each) => !('peer' in each) && isFound?.(each) === true}
       nameOf={({ Name }) => Name}
-      statusOf={({ verdict }) => verdict.state}
-      severityOf={({ decisive }) => shareDown(decisive)}
-      row={(service) => <CachedRow key={service.Name} service={service} failing={checks} />}
+      statusOf={(each) => ('peer' in each ? shownStateOf(each) : each.verdict.state)}
+      severityOf={(each) => ('peer' in each ? 0 : shareDown(each.decisive))}
+      row={(each) =>
+        'peer' in each ? (
+          <ImportRow key={each.Name} service={each} href={serviceLink(each.Name)} isAmongLocal />
+        ) : (
+          <CachedRow key={each.Name} service={each} failing={checks} />
+        )
+      }
     />
   )
 }

@@ -65,7 +65,9 @@ function countUsable(instances: Live<Instance[]> | undefined, onlyPassing = fals
   if (instances?.isFiltered) return undefined
   const accepted = onlyPassing ? ['passing'] : ['passing', 'warning']
   return current(instances)?.filter(
-    ({ Checks, Protected }) => Protected || accepted.includes(worst(countChecks(Checks))),
+    // The mesh sends nothing to the instances of a shared name.
+    ({ Service, Checks, Protected }) =>
+      !Service.PeerName && (Protected || accepted.includes(worst(countChecks(Checks)))),
   ).length
 }
 

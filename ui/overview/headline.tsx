@@ -18,6 +18,7 @@ const titles = {
   'servers-in-trouble': 'serversInTrouble',
   'health-outdated': 'healthIsOutdated',
   'agents-in-trouble': 'agentsInTrouble',
+  peerings: 'peeringsInTrouble',
   notifications: 'notificationsInTrouble',
   'outage-elsewhere': 'outagesElsewhere',
   'trouble-elsewhere': 'troubleElsewhere',

@@ -1,7 +1,12 @@
 /** Chooses the overview's headline. Pure, so the cluster simulator can check it. */
 import type { Check, NamespaceSummary, RaftConfiguration, Timeline } from '../api.d.ts'
 import { alive, causesOf, type Cause } from '../catalog/causes.ts'
-import { isOfNotifications, needsAction, type ConditionGroup } from '../catalog/condition-groups.ts'
+import {
+  isOfNotifications,
+  isOfPeerings,
+  needsAction,
+  type ConditionGroup,
+} from '../catalog/condition-groups.ts'
 import { downIn, incidentsOf, type Incident, type IncidentFacts } from '../incidents/incidents.ts'
 import { failureOf } from '../incidents/suspect.ts'
 import { isFailing, isProductionDown, type Hidden } from '../namespaces/health.ts'
@@ -52,6 +57,7 @@ type Kind =
   | 'servers-in-trouble'
   | 'health-outdated'
   | 'agents-in-trouble'
+  | 'peerings'
   | 'notifications'
   | 'pending'
   | 'visible-is-well'
@@ -128,10 +134,11 @@ function kindOf(
 }
 
 function kindOfConditions(urgent: readonly ConditionGroup[]): { kind: Kind; count?: number } | undefined {
-  const ofAgents = urgent.filter((each) => !isOfNotifications(each))
+  const ofAgents = urgent.filter((each) => !isOfNotifications(each) && !isOfPeerings(each))
   const count = new Set(ofAgents.flatMap(({ servers }) => servers)).size
   if (count > 0) return { kind: 'servers-in-trouble', count }
   if (ofAgents.some(({ code }) => code === 'health-outdated')) return { kind: 'health-outdated' }
+  if (urgent.some(isOfPeerings)) return { kind: 'peerings' }
   if (ofAgents.length === 0) return urgent.length > 0 ? { kind: 'notifications' } : undefined
   // A row counts more nodes than it names.
   const named = new Set(ofAgents.flatMap(({ nodes }) => nodes)).size

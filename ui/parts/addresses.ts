@@ -65,6 +65,11 @@ export const serviceLink = (name: string) => itemLink('services', name)
 
 export const nodeLink = (name: string) => itemLink('nodes', name)
 
+export const peerLink = (name: string, ns?: string) => viewLink(`peers/${encodeURIComponent(name)}`, ns)
+
+/** A service as one peer exports it. */
+export const importLink = (peer: string, name: string) => itemLink(`peers/${encodeURIComponent(peer)}`, name)
+
 /** Browsers remove `.` and `..` from URLs, so these names lead to the list. */
 const itemLink = (list: string, name: string) =>
   /^\.\.?$/.test(name)

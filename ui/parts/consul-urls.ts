@@ -10,7 +10,7 @@ const views: Readonly<Record<string, (rest: readonly string[]) => readonly strin
   acls: ([kind = '', id = '']) => ['access', kind, id === 'create' ? 'new' : id],
   timeline: () => ['timeline'],
   intentions: () => ['intentions'],
-  peers: () => [],
+  peers: ([name = '']) => ['peers', name],
 }
 const own = new Set([
   '',
@@ -24,6 +24,7 @@ const own = new Set([
   'kv',
   'access',
   'namespaces',
+  'peers',
 ])
 
 function keyOf(parts: readonly string[]) {

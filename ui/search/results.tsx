@@ -3,6 +3,9 @@ import type { ComponentChildren } from 'preact'
 import { useLayoutEffect, useMemo, useState } from 'preact/hooks'
 import type { ServiceSummary } from '../api.d.ts'
 import type { Summary } from '../catalog/listed.ts'
+import { ImportMark } from '../peers/import-row.tsx'
+import { withSharedNames, type Imported } from '../peers/imports.ts'
+import { useSharedNames } from '../peers/summaries.ts'
 import { VerdictMark, useServiceHealth } from '../catalog/service-health.tsx'
 import { fetchApi } from '../data/client.ts'
 import { request, type ApiRequest } from '../data/request.ts'
@@ -78,13 +81,18 @@ const optionOf = (
 /** Polls, because the view behind the dialog keeps its connections. */
 function useServices(): Items {
   const { services, summaries } = useServiceHealth(undefined, undefined, true)
+  const shared = useSharedNames()
   const items = useMemo(
     () =>
-      services.flatMap((service) => [
-        serviceItem(service, <VerdictMark verdict={service.verdict} />),
-        ...service.proxies.map((proxy) => serviceItem(proxy, <StateMark state={proxy.state} />)),
-      ]),
-    [services],
+      withSharedNames(services, shared).flatMap((service) =>
+        'peer' in service
+          ? sharedItem(service)
+          : [
+              serviceItem(service, <VerdictMark verdict={service.verdict} />),
+              ...service.proxies.map((proxy) => serviceItem(proxy, <StateMark state={proxy.state} />)),
+            ],
+      ),
+    [services, shared],
   )
   if (summaries.error !== '' || summaries.isUnanswered) return 'failed'
   return summaries.isLoaded ? items : 'pending'
@@ -92,6 +100,12 @@ function useServices(): Items {
 
 const serviceItem = ({ Name, Tags, InstanceCount: count }: Summary, mark: ComponentChildren): Item =>
   itemOf(Name, Tags ?? [], () => optionOf(serviceLink(Name), mark, Name, say('countInstances', { count })))
+
+function sharedItem(service: Imported): Item {
+  const { Name: name, peer } = service
+  const source = say('sharedFrom', { peer: peer.Name })
+  return itemOf(name, [], () => optionOf(serviceLink(name), <ImportMark service={service} />, name, source))
+}
 
 async function loadNodes(signal: AbortSignal): Promise<Item[]> {
   const nodes = await read(request('GET /v1/catalog/nodes', { query: { stale: true } }), signal)

@@ -4,6 +4,7 @@ import { isInDefault, root, viewLink } from '../parts/addresses.ts'
 import { language, languages, say, switchLanguage, verbatim } from '../parts/language.tsx'
 import { person } from '../parts/reader.ts'
 import { hasAccessControl } from '../parts/self.ts'
+import { peersIn, usePeerSummaries } from '../peers/summaries.ts'
 import { DatacenterSelect } from './datacenters.tsx'
 import { NamespaceBar } from './namespace-bar.tsx'
 import { Leadership } from './problems.tsx'
@@ -14,6 +15,7 @@ const tabs = [
   { section: 'timeline', name: say('timeline') },
   { section: 'services', name: say('services') },
   { section: 'nodes', name: say('nodes') },
+  { section: 'peers', name: say('peers') },
   { section: 'graph', name: say('graph') },
   { section: 'intentions', name: say('mesh') },
   { section: 'kv', name: say('keys') },
@@ -63,7 +65,12 @@ function skip(event: Event): void {
 }
 
 function Tabs({ current }: { current: string }): ComponentChildren {
-  const here = tabs.filter(({ section }) => section !== 'intentions' || isInDefault())
+  const hasPeers = peersIn(usePeerSummaries()).length > 0
+  const isOffered: Record<string, boolean> = {
+    intentions: isInDefault(),
+    peers: hasPeers || current === 'peers',
+  }
+  const here = tabs.filter(({ section }) => isOffered[section] ?? true)
   const shown = hasAccessControl() ? [...here, accessTab] : here
   const nav = useRef<HTMLElement>(null)
   // On a phone, the tabs are one line that scrolls.

@@ -19,6 +19,7 @@ const allOption = '*'
 function addressIn(name: string): string {
   if (name === allOption) return viewLink('namespaces')
   if (['namespaces', 'intentions', 'entries'].includes(openSection())) return viewLink('', name)
+  if (openSection() === 'peers') return viewLink('peers', name)
   const { pathname, searchParams } = new URL(location.href)
   searchParams.set('ns', name)
   searchParams.delete('change')

@@ -19,6 +19,7 @@ const FolderView = lazy(async () => (await import('../keys/folder.tsx')).FolderV
 const KeyView = lazy(async () => (await import('../keys/key.tsx')).KeyView)
 const AccessView = lazy(async () => (await import('../access/views.tsx')).AccessView)
 const NamespacesView = lazy(async () => (await import('../namespaces/namespaces.tsx')).NamespacesView)
+const PeersView = lazy(async () => (await import('../peers/views.tsx')).PeersView)
 const CallbackView = lazy(async () => (await import('../access/callback.tsx')).CallbackView)
 
 export function View({ path }: { path: string }): ComponentChildren {
@@ -36,6 +37,8 @@ export function View({ path }: { path: string }): ComponentChildren {
       return name === '' ? <ServiceList /> : <ServiceDetail name={name} />
     case 'nodes':
       return name === '' ? <NodeList /> : <NodeDetail name={name} />
+    case 'peers':
+      return <PeersView rest={rest} />
     case 'graph':
       return <ClusterGraph />
     case 'intentions':

@@ -5,6 +5,7 @@ import { texts as health } from './health/en.ts'
 import { texts as incidents } from './incidents/en.ts'
 import { texts as mesh } from './mesh/en.ts'
 import { texts as namespaces } from './namespaces/en.ts'
+import { texts as peers } from './peers/en.ts'
 import { texts as plans } from './plans/en.ts'
 
 export const texts = {
@@ -16,4 +17,5 @@ export const texts = {
   ...alerts,
   ...plans,
   ...namespaces,
+  ...peers,
 }

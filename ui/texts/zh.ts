@@ -5,6 +5,7 @@ import { texts as health } from './health/zh.ts'
 import { texts as incidents } from './incidents/zh.ts'
 import { texts as mesh } from './mesh/zh.ts'
 import { texts as namespaces } from './namespaces/zh.ts'
+import { texts as peers } from './peers/zh.ts'
 import { texts as plans } from './plans/zh.ts'
 
 export const texts = {
@@ -16,4 +17,5 @@ export const texts = {
   ...alerts,
   ...plans,
   ...namespaces,
+  ...peers,
 }

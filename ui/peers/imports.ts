@@ -1,0 +1,38 @@
+/** The state of peerings and of what they import. Pure. */
+import type { ImportSummary, PeerSummary, SharedName } from '../api.d.ts'
+import { stateOfCounts, type State } from '../parts/vocabulary.ts'
+
+export type PeerState = PeerSummary['State']
+
+/** An imported service, with the peer that it comes from. */
+export type Imported<Summary extends ImportSummary = ImportSummary> = Summary & {
+  readonly peer: Pick<PeerSummary, 'Name' | 'State'>
+}
+
+/** Imports never expire, so without a stream they keep whatever health they had last. */
+export const isLastKnown = (state: PeerState): boolean => state !== 'ACTIVE'
+
+export const stateOfPeer = (state: PeerState): State =>
+  state === 'ACTIVE' ? 'passing' : state === 'FAILING' || state === 'TERMINATED' ? 'critical' : 'starting'
+
+export const countOf = ({ passing, warning, critical }: ImportSummary['Instances']): number =>
+  passing + warning + critical
+
+export function stateOfImport({ Instances, Awaited }: ImportSummary): State {
+  if (Awaited) return 'starting'
+  return countOf(Instances) === 0 ? 'down' : stateOfCounts(Instances)
+}
+
+export const sharedNamesOf = (peers: readonly PeerSummary[]): readonly Imported<SharedName>[] =>
+  peers.flatMap(({ Name, State, SharedNames }) =>
+    SharedNames.map((each) => ({ ...each, peer: { Name, State } })),
+  )
+
+/** No lookup returns the local instances of a shared name, so its row replaces theirs. */
+export function withSharedNames<Local extends { readonly Name: string }>(
+  services: readonly Local[],
+  shared: readonly Imported<SharedName>[],
+): readonly (Local | Imported<SharedName>)[] {
+  const names = new Set(shared.map(({ Name }) => Name.toLowerCase()))
+  return [...services.filter(({ Name }) => !names.has(Name.toLowerCase())), ...shared]
+}
