@@ -43,6 +43,8 @@ const proxyGauges = [
   'xds.server.streams',
   ...Object.keys(metricTable).filter((name) => name.startsWith('mesh.proxies.')),
 ]
+/** They have one series for each peering. */
+const peeringGauges = Object.keys(metricTable).filter((name) => name.startsWith('peering.'))
 const clientGauges = ['client.rpc.kept_bytes', ...cacheGauges.map((name) => `cache.${name}`)]
 
 test('a server reports every documented metric when it becomes the leader', async () => {
@@ -57,6 +59,7 @@ test('a server reports every documented metric when it becomes the leader', asyn
     'kubernetes.problems',
     ...Object.keys(metricTable).filter((name) => name.startsWith('leader.replication.')),
     ...proxyGauges,
+    ...peeringGauges,
     ...clientGauges,
   ]
   const expected = Object.keys(metricTable).filter((name) => !absent.includes(name))
@@ -81,8 +84,8 @@ test('a server reports every documented metric when it becomes the leader', asyn
 test('the examples for Prometheus and Grafana use only metrics that exist', async () => {
   const { body } = await agent.api.request('GET', '/v1/agent/metrics', { query: 'format=prometheus' })
   const reported = Array.from(body.toString().matchAll(/^([a-z]\w+)/gim), ([name]) => name)
-  const ofProxies = proxyGauges.map((name) => `consul_${name.replaceAll(/[.-]/g, '_')}`)
-  const known = new Set([...reported, ...ofProxies, ...Object.keys(backupMetrics)])
+  const onDemand = [...proxyGauges, ...peeringGauges].map((name) => `consul_${name.replaceAll(/[.-]/g, '_')}`)
+  const known = new Set([...reported, ...onDemand, ...Object.keys(backupMetrics)])
   for (const example of ['prometheus-alerts.yml', 'grafana-dashboard.json']) {
     const text = readFileSync(join(import.meta.dirname, '../../examples', example), 'utf8')
     const used = Array.from(text.matchAll(/\b(pro)?consul_\w+/g), ([name]) => name)
