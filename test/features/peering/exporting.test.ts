@@ -158,7 +158,7 @@ test("the entry adds to a peering's own list, but only where it applies", () => 
     ['other', 'west'],
   ].map(([Name, Peer]) => ({ Name, Consumers: [{ Peer }] }))
   const put = configEntry.fromJson({ Kind: 'exported-services', Name: 'default', Services })
-  leader.registry.apply({ type: 'change-entries', changes: [{ put }] } as Command)
+  leader.registry.apply({ type: 'change-entries', changes: [{ put }], countMax: 10 } as Command)
   const names = (usesEntry: boolean) => exportsOf(leader.registry.state, 'east', usesEntry).names
   expect([names(true), names(false)]).toEqual([
     ['Both', 'entry', 'own'],

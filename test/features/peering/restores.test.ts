@@ -26,7 +26,7 @@ function exporting({ registry }: Leader, Name: string): void {
     Name: 'default',
     Services: [{ Name, Consumers: [{ Peer: 'east' }] }],
   })
-  registry.apply({ type: 'change-entries', changes: [{ put: entry }] } as Command)
+  registry.apply({ type: 'change-entries', changes: [{ put: entry }], countMax: 10 } as Command)
 }
 
 const backupOf = ({ registry }: Leader): Buffer[] => [...registry.state.snapshot()]

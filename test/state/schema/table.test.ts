@@ -38,8 +38,8 @@ const teams: Table<Team, 'mail', 'parent'> = table({
   keysIgnoreCase: true,
   unique: { mail: ({ mail }) => mail || undefined },
   groups: { parent: ({ parent }) => parent || undefined },
-  command: 200,
-  snapshotKind: 200,
+  command: 230,
+  snapshotKind: 230,
   level: newestLevel,
   consul: { type: 50 },
   decodedAs: 'Team',
@@ -231,9 +231,9 @@ test('a release without the table refuses its commands and records, and says wha
   const { store, write } = cluster()
   write(put('web'))
   const entry = encodeCommand(changeTable(teams, [put('web')]), undefined, newestLevel, store.schema)
-  expect([entry[0], store.schema.levelOf('change team')]).toEqual([200, newestLevel])
-  expect(() => decodeCommand(entry, newStore().schema)).toThrow(/type 200.*update this server/)
-  expect(() => restored(bytesOf(store), 3, newStore())).toThrow(/kind 200.*update this server/)
+  expect([entry[0], store.schema.levelOf('change team')]).toEqual([230, newestLevel])
+  expect(() => decodeCommand(entry, newStore().schema)).toThrow(/type 230.*update this server/)
+  expect(() => restored(bytesOf(store), 3, newStore())).toThrow(/kind 230.*update this server/)
   expect(() => newStore().table(teams)).toThrow('there is no table "team"')
 })
 
