@@ -10,6 +10,9 @@ export const beyond: Readonly<Record<string, readonly string[]>> = {
   'resolvers have a `Peer`': words('TestAPI_ConfigEntry_DiscoveryChain'),
   'proxies do not verify JWTs': words('TestAPI_ConfigEntries_JWTProvider'),
   'the API for resources below `/api/` is absent': words('TestAPI_RawV2ExportedServices'),
+  'tokens name `ports.peering`, not `ports.grpc_tls`': words(
+    'TestAPI_Peering_GenerateToken_ExternalAddresses',
+  ),
   'namespaces have no default policies or roles': words('TestAPI_Namespaces'),
   'there are no profiles of a program in Go': words(`
     TestAPI_DebugGoroutine TestAPI_DebugHeap TestAPI_DebugProfile TestAPI_DebugTrace`),

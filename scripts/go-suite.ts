@@ -34,6 +34,8 @@ requireGo()
 bring(client, 'api')
 bring(kit, 'sdk')
 beMorePatient()
+// The test kit does not know `ports.peering`, so all its servers would listen on the same port.
+replace('api/peering_test.go', /\tt\.Parallel\(\)\n/g, '')
 createCertificates()
 process.exitCode = await runTests(process.argv[2] ?? '.')
 
@@ -68,7 +70,7 @@ function replace(name: string, pattern: RegExp, by: string): void {
   const file = join(folder, name)
   const before = readFileSync(file, 'utf8')
   const after = before.replace(pattern, by)
-  if (after === before) throw new Error(`${name} of ${kit} no longer contains ${String(pattern)}`)
+  if (after === before) throw new Error(`${name} no longer contains ${String(pattern)}`)
   writeFileSync(file, after)
 }
 
