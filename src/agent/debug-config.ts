@@ -51,7 +51,6 @@ function nested(parts: readonly DebugFields[]): DebugFields {
 
 /** Features that we do not have, reported as Consul does when they are disabled. */
 const absent: DebugFields = {
-  PeeringEnabled: false,
   // Profiles are a feature of Go programs.
   EnableDebug: false,
 }

@@ -13,6 +13,7 @@ export const peeringSettings = featureSettings({
       defaultMeans: 'true',
       help: 'If false, a server refuses tokens and `establish`, and neither listens for peers nor dials them. Imports stay',
       example: 'false',
+      debug: 'PeeringEnabled',
       only: 'servers',
       // Release 0.9.0 accepted any value here, and its configurations must still start.
       convert(value, { warnings }, key): boolean {
