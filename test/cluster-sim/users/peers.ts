@@ -182,12 +182,14 @@ export class Peers {
   }
 
   async #keepChanging(): Promise<void> {
-    for (; this.#isChanging; await this.#run.world.sleep(changeEveryMs)) {
+    while (this.#isChanging) {
       const count = ++this.#changes
       for (const side of this.#sides) void replaceMail(side, count)
-      if (count % 3 !== 0) continue
-      const body = { Exports: ['mail', 'web', ...jobs.slice(count / 3)] }
-      for (const [from, to] of this.#directions) void from.ask(`PUT /v1/peering/${to.name}`, { body })
+      if (count % 3 === 0) {
+        const body = { Exports: ['mail', 'web', ...jobs.slice(count / 3)] }
+        for (const [from, to] of this.#directions) void from.ask(`PUT /v1/peering/${to.name}`, { body })
+      }
+      await this.#run.world.sleep(changeEveryMs)
     }
   }
 
@@ -218,9 +220,10 @@ function instance(name: string, number: number): object {
 async function replaceMail(side: Side, number: number): Promise<void> {
   const old = (await read<Row[]>(side, 'health/service/mail')) ?? []
   const removals = old.map(({ Service: { ID } }) => ({
-    Service: { Verb: 'delete', Node: externalNode.Node, Service: { ID } },
+    Service: { Verb: 'delete', Node: externalNode.Node, Service: { ID, Service: 'mail' } },
   }))
-  await side.ask('PUT /v1/txn', { body: [...removals, instance('mail', number)] })
+  const reply = await side.ask('PUT /v1/txn', { body: [...removals, instance('mail', number)] })
+  if (reply.status === 409) throw new Error(`mail cannot be replaced: ${describeReply(reply)}`)
 }
 
 function summary(rows: readonly Row[] | undefined): string {
