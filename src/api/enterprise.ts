@@ -24,5 +24,7 @@ export function refuseEnterprise(request: ClassifiedRequest, query: QueryString)
     ? 'query parameter: "partition"'
     : headers['x-consul-partition'] && 'header: "X-Consul-Partition"'
   if (partition && route.scope !== 'cluster')
-    throw badRequest(`Invalid ${partition} - Partitions are a Consul Enterprise feature`)
+    throw badRequest(
+      `Invalid ${partition} - Partitions are a Consul Enterprise feature; remove it, and separate environments with namespaces`,
+    )
 }

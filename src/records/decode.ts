@@ -129,6 +129,14 @@ export const unsupported: Reader<undefined> = (value, at) => {
   throw new DecodeError(`${at} is not supported by this version; got ${shown(value)}`)
 }
 
+/** Like `unsupported`, with what to do instead. */
+export function unsupportedWith(remedy: string): Reader<undefined> {
+  return (value, at) => {
+    if (at === undefined || isVoid(value)) return undefined
+    throw new DecodeError(`${at} is not supported by this version; got ${shown(value)}; ${remedy}`)
+  }
+}
+
 /** For old fields that Consul now rejects. `remedy`: what to write instead. */
 export function replaced(remedy: string): Reader<undefined> {
   return (value, at) => {

@@ -24,7 +24,7 @@ test.each([
   [
     'GET /v1/kv/a?partition=x',
     400,
-    'Invalid query parameter: "partition" - Partitions are a Consul Enterprise feature',
+    'Invalid query parameter: "partition" - Partitions are a Consul Enterprise feature; remove it, and separate environments with namespaces',
   ],
   ['GET /v1/kv/a?ns=', 404, ''],
   ['GET /v1/status/leader?ns=x', 200, '"127.0.0.1:8300"'],

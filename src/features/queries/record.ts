@@ -1,6 +1,7 @@
 /** Prepared queries: saved searches for service instances. Fields have the same meaning as in Consul. */
 import { fieldsOf, foreignScopeOf, listOf, type Value } from '../../base/msgpack/value.ts'
 import { badRequest } from '../../base/failure.ts'
+import { unsupportedWith } from '../../records/decode.ts'
 import { field, record, stamps, within } from '../../records/record.ts'
 import {
   choice,
@@ -78,7 +79,11 @@ const localSearch = record(
     /** Searches the imports from this peer instead of the catalog. Needs format level 9. */
     peer: { ...field('Peer', text), isOptional: true as const },
   },
-  { unsupported: { SamenessGroup: '' }, jsonOrder: ['Service', 'SamenessGroup'] },
+  {
+    unsupported: { SamenessGroup: '' },
+    alsoAccepted: { SamenessGroup: unsupportedWith('name each peer of the group in Failover.Targets') },
+    jsonOrder: ['Service', 'SamenessGroup'],
+  },
 )
 
 /** Selects instances of a service. */

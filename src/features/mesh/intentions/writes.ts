@@ -7,7 +7,14 @@ import { jsonReply } from '../../../api/replies.ts'
 import { failure } from '../../../base/failure.ts'
 import { runSteps } from '../../../base/steps.ts'
 import type { ApiReply } from '../../../ports/request.ts'
-import { decodeBody, each, ignored, onlyDefault, unsupported } from '../../../records/decode.ts'
+import {
+  decodeBody,
+  each,
+  ignored,
+  onlyDefault,
+  unsupported,
+  unsupportedWith,
+} from '../../../records/decode.ts'
 import { record } from '../../../records/record.ts'
 import { sameContent } from '../../../state/tables/same-content.ts'
 import { entriesMax } from '../writes/apply.ts'
@@ -29,7 +36,10 @@ import type { Receipt } from '../../../ports/stamp.ts'
 const requested = record(intentionFields, {
   alsoAccepted: {
     ...each(onlyDefault, 'SourcePartition', 'DestinationPartition'),
-    ...each(unsupported, 'JWT', 'SourceSamenessGroup'),
+    JWT: unsupported,
+    SourceSamenessGroup: unsupportedWith(
+      'remove it: calls from peers do not pass the mesh, and exported-services says which peers find a service',
+    ),
     ...each(ignored, 'DefaultAddr', 'DefaultPort'),
   },
 })

@@ -112,6 +112,7 @@ test.each<[string, object, string]>([
   [`PUT ${exact('a', 'db')}`, { ...allow.body, JWT: { Providers: [{ Name: 'p' }] } }, 'JWT is not supported'],
   [`PUT ${exact('a', 'db')}`, { ...allow.body, Meta: { a: 'b' } }, 'set it in service-intentions/db'],
   [`PUT ${exact('a', 'db')}`, { ...allow.body, SourcePeer: 'p' }, 'no peer can call into the mesh'],
+  [`PUT ${exact('a', 'db')}`, { ...allow.body, SourceSamenessGroup: 'g' }, 'exported-services says'],
   [`PUT ${exact('team/a', 'db')}`, allow.body, 'there is only "default"'],
   [`PUT ${exact('a', 'DB')}`, allow.body, 'give the destination as "db"'],
   [`PUT ${root}/exact?source=a`, allow.body, "'destination' not set"],

@@ -94,6 +94,14 @@ test('the mesh reaches no peer through a query', async () => {
   expect((await execute('connect=true', 'far')).status).toBe(400)
 })
 
+test('the refusal of a sameness group names the way round', async () => {
+  const { create } = await world()
+  expect(await create({ SamenessGroup: 'all' })).toMatchObject({
+    status: 400,
+    text: expect.stringContaining('name each peer of the group in Failover.Targets'),
+  })
+})
+
 test('only queries with peers need the level of peering, and others are stored as before', async () => {
   const { registry, create } = await world()
   await create({ Failover: { Targets: [{ Datacenter: 'dc2' }] } }, { Name: 'a' })
