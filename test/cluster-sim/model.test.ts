@@ -2,7 +2,10 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { bugs } from '../model/peering/bugs.ts'
+import { situations, situationsIn } from '../model/peering/situations.ts'
+import { peering } from '../model/peering/topic.ts'
 import { describeDifference } from '../model/run/report.ts'
 import { SimulatedRunner } from '../model/run/simulated-runner.ts'
 import type { Outcome } from '../model/run/topic.ts'
@@ -88,4 +91,33 @@ test('alarms find a leader that announces no recovery', { tags: 'full' }, async 
   })
   const { differences } = await run('alarms', 2, bundles, 20)
   expect(differences.map(({ subject }) => subject)).toContain('all')
+})
+
+describe('peering', () => {
+  const seedOfCi = 106
+
+  test('the seed of CI meets every situation', () => {
+    expect(situationsIn(peering.planOf(seedOfCi, true))).toEqual(Object.keys(situations))
+  })
+
+  test.each([[seedOfCi, true], ...ifFull([2279, true], [1, false], [4, false])] as const)(
+    'every reader agrees with the model with seed %i, ACLs: %s',
+    async (seed, hasAccessControl) => {
+      const plan = peering.planOf(seed, hasAccessControl)
+      const { differences, answers, steps } = await new SimulatedRunner(peering, unedited).run(
+        plan,
+        timeoutMs,
+      )
+      expect(differences.map(describeDifference)).toEqual([])
+      expect(steps).toBe(plan.steps.length)
+      expect(answers).toBeGreaterThan(50 * steps)
+    },
+  )
+
+  test.each(Object.entries(bugs))('the planted bug %s is found', { tags: 'full' }, async (_, bug) => {
+    const plan = { ...peering.planOf(1, false), steps: bug.operations.map((operation) => ({ operation })) }
+    const { differences } = await new SimulatedRunner(peering, await edited(bug)).run(plan, 10_000)
+    expect(differences.length).toBeGreaterThan(0)
+    for (const difference of differences) expect(describeDifference(difference)).toMatch(bug.finding)
+  })
 })

@@ -1,7 +1,7 @@
 /**
  * Compares agents with the model: `npm run model -- --minutes=N --seed=S`. Runs have the seeds S, S + 1 and so on.
  *
- *     --topic=mesh      registry (the default), mesh, alarms, datacenters, tokens or namespaces
+ *     --topic=mesh      registry (the default), mesh, alarms, datacenters, tokens, namespaces or peering
  *     --runs=N          stop after so many runs
  *     --simulated       on simulated agents: faster and repeatable, but without mesh, datacenters and threads
  *     --acl             with access control

@@ -6,7 +6,7 @@ import { RealRunner } from './run/real-runner.ts'
 import type { Plan } from './run/topic.ts'
 import { planIn, topicNamed, type TopicName } from './topics.ts'
 
-type RealTopic = Exclude<TopicName, 'namespaces'>
+type RealTopic = Exclude<TopicName, 'namespaces' | 'peering'>
 
 /** What the suite runs with `--full`. Without it, CI runs those of the tokens and the registry. */
 export const seeds = {

@@ -3,6 +3,7 @@ import { alarms } from './alarms/topic.ts'
 import { betweenDatacenters } from './datacenters/topic.ts'
 import { mesh } from './mesh/topic.ts'
 import { namespaces } from './namespaces/topic.ts'
+import { peering } from './peering/topic.ts'
 import { registry } from './registry/topic.ts'
 import type { Plan, Topic } from './run/topic.ts'
 import { tokens } from './tokens/topic.ts'
@@ -14,6 +15,7 @@ export const topics = {
   datacenters: betweenDatacenters,
   tokens,
   namespaces,
+  peering,
 } satisfies Record<string, Topic>
 export type TopicName = keyof typeof topics
 

@@ -61,7 +61,7 @@ export interface Site {
 export interface Topic<OwnPlan extends Plan = Plan, OwnSite extends Site = Site> {
   /** What it cannot do without, and only real machines have. */
   readonly needs?: string
-  /** It wipes disks and downgrades agents, and leaves no cluster that another run could use. */
+  /** It wipes disks, downgrades agents or removes nothing, and so leaves no cluster that another run could use. */
   readonly isAlwaysSimulated?: boolean
   /** The plan without what only `default` has. Missing if the topic cannot do without that. */
   outsideDefault?(plan: OwnPlan): OwnPlan

@@ -1,0 +1,107 @@
+/** Imports and shared names, from docs/reference/peering.md. One namespace exports, and another imports and has namesakes. */
+
+export const services = ['web', 'db'] as const
+export type Service = (typeof services)[number]
+export type Side = 'exporter' | 'importer'
+export type Status = 'passing' | 'warning' | 'critical'
+
+/** Both sides use the same IDs, so only the port tells an import from its local namesake. */
+export interface Place {
+  readonly side: Side
+  readonly service: Service
+  readonly number: 1 | 2
+}
+
+export interface Instance extends Place {
+  readonly status: Status
+}
+
+export interface World {
+  /** As their agents know them. */
+  readonly instances: readonly Instance[]
+  /** As the servers know them, or last knew them. */
+  readonly inCatalog: readonly Instance[]
+  /** The sides that have a peering. One alone is terminated. */
+  readonly halves: readonly Side[]
+  readonly exports: readonly (Service | '*')[]
+  readonly sharedNames: readonly Service[]
+  /** What the limited token may read in the importer's namespace. In the exporter's, it may read everything. */
+  readonly permitted: readonly Service[]
+  readonly hasServers: boolean
+}
+
+export type Operation =
+  | ({ readonly type: 'register' | 'report' } & Instance)
+  | ({ readonly type: 'deregister' } & Place)
+  | { readonly type: 'export'; readonly names: World['exports'] }
+  | { readonly type: 'share' | 'permit'; readonly names: readonly Service[] }
+  | { readonly type: 'delete-peering'; readonly side: Side }
+  | { readonly type: 'peer' | 'restart-leader' | 'stop-servers' | 'start-servers' }
+
+export const firstWorld: World = {
+  instances: [],
+  inCatalog: [],
+  halves: [],
+  exports: [],
+  sharedNames: [],
+  permitted: ['web'],
+  hasServers: true,
+}
+
+export const portOf = ({ side, service, number }: Place): number =>
+  (side === 'exporter' ? 9_000 : 1_000) + 10 * services.indexOf(service) + number
+
+export const isLinked = ({ halves }: World): boolean => halves.length === 2
+
+/** A name with local instances cannot become shared. One that is shared already stays so. */
+export function isRefused({ inCatalog, sharedNames }: World, operation: Operation): boolean {
+  if (operation.type !== 'share') return false
+  const added = operation.names.filter((name) => !sharedNames.includes(name))
+  return inCatalog.some(({ side, service }) => side === 'importer' && added.includes(service))
+}
+
+export function apply(world: World, operation: Operation): World {
+  const next = isRefused(world, operation) ? world : { ...world, ...changeOf(world, operation) }
+  return next.hasServers ? { ...next, inCatalog: next.instances } : next
+}
+
+function changeOf({ instances, halves }: World, operation: Operation): Partial<World> {
+  const without = (place: Place): Instance[] => instances.filter((each) => portOf(each) !== portOf(place))
+  switch (operation.type) {
+    case 'register':
+    case 'report':
+      return { instances: [...without(operation), operation] }
+    case 'deregister':
+      return { instances: without(operation) }
+    case 'export':
+      return { exports: operation.names }
+    case 'share':
+      return { sharedNames: operation.names }
+    case 'permit':
+      return { permitted: operation.names }
+    case 'peer':
+      return { halves: ['exporter', 'importer'] }
+    case 'delete-peering':
+      return {
+        halves: halves.filter((side) => side !== operation.side),
+        ...(operation.side === 'exporter' ? { exports: [] } : { sharedNames: [] }),
+      }
+    default:
+      return { hasServers: operation.type !== 'stop-servers' }
+  }
+}
+
+/** `peer` names the peer, `plain` does not, and `local` is an entry point that ignores shared names. */
+export type Naming = 'peer' | 'plain' | 'local'
+
+export const meansPeer = ({ sharedNames }: World, service: Service, naming: Naming): boolean =>
+  naming === 'peer' || (naming === 'plain' && sharedNames.includes(service))
+
+/** Health plays no part in the choice of the side. Without servers, a host still knows its own instances. */
+export function instancesOf(world: World, service: Service, naming: Naming): Instance[] {
+  const of = (side: Side, all: readonly Instance[]): Instance[] =>
+    all.filter((each) => each.side === side && each.service === service)
+  if (!meansPeer(world, service, naming)) return of('importer', world.instances)
+  const isExported = world.exports.includes(service) || world.exports.includes('*')
+  return isLinked(world) && isExported ? of('exporter', world.inCatalog) : []
+}
