@@ -53,8 +53,8 @@ async function termOf({ api }: BenchAgent): Promise<number> {
   return Number((JSON.parse(body.toString()) as { Stats: { raft: { term: string } } }).Stats.raft.term)
 }
 
-async function speedOf(
-  { question, edns }: Questions,
+export async function speedOf(
+  { question, edns }: Omit<Questions, 'title'>,
   { host }: BenchAgent,
   seconds: number,
 ): Promise<number> {
