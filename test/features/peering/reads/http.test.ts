@@ -157,17 +157,19 @@ test('threads may keep the answers of a known peer only', async () => {
   expect([await leased('east'), await leased('none')]).toEqual([['cover'], ['cover', 'end']])
 })
 
-test('every other route refuses ?peer before its handler runs', async () => {
+test('every other route refuses ?peer before its handler runs, unless it concerns the whole agent or cluster', async () => {
   const { api: server, registry } = await world()
   const applied = registry.state.applied
   // This world has no handlers for the routes of an agent, nor for some features.
   const bound = routes.all.map((route) => [route, () => jsonReply('reached')] as const)
   const anyAgent = dispatcher(bound, { routes, log: silentLogger })
   const answered: string[] = []
-  for (const { method, pattern, needsAccessControl } of routes.all) {
+  for (const { method, pattern, needsAccessControl, namespaces } of routes.all) {
     const line = `${method} ${pattern}${pattern.endsWith('/') ? 'x' : ''}?peer=east`
-    expect([line, (await ask(anyAgent, line)).status]).toEqual([line, needsAccessControl ? 401 : 400])
-    if ((await ask(server, line, { body: '{}' })).status < 400) answered.push(pattern)
+    const status = namespaces === 'shared' ? 200 : 400
+    expect([line, (await ask(anyAgent, line)).status]).toEqual([line, needsAccessControl ? 401 : status])
+    if (namespaces !== 'shared' && (await ask(server, line, { body: '{}' })).status < 400)
+      answered.push(pattern)
   }
   expect(answered).toEqual([
     '/v1/health/service/',
