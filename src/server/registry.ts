@@ -87,6 +87,8 @@ export class ServerRegistry implements Registry {
   readonly age: AgeMonitor
   readonly reportedConditions: ConditionReports
   readonly foreignChanges = new Listeners<[node: string]>()
+  /** On the leader. A restore covers all namespaces, so they share this. */
+  readonly runningRestores: Set<Adoption>
   readonly #parts: RegistryParts
   readonly #raft: RaftServer
   readonly #clock: Clock
@@ -104,7 +106,7 @@ export class ServerRegistry implements Registry {
   constructor(
     parts: RegistryParts,
     settings: RegistrySettings,
-    given?: Pick<ServerRegistry, 'quota' | 'age' | 'reportedConditions'>,
+    given?: Pick<ServerRegistry, 'quota' | 'age' | 'reportedConditions' | 'runningRestores'>,
   ) {
     const { nodeId, limits, state, stores } = parts
     const { clock, log, metrics } = parts.tools
@@ -132,6 +134,7 @@ export class ServerRegistry implements Registry {
       settings.holdMs,
     )
     this.reportedConditions = given?.reportedConditions ?? new ConditionReports({ clock, metrics })
+    this.runningRestores = given?.runningRestores ?? new Set()
     this.datacenter = datacenters.here
     this.#holdMs = settings.holdMs
     this.#nodeName = settings.nodeName
@@ -248,6 +251,7 @@ export class ServerRegistry implements Registry {
       raft.propose(entryOf(command, state, author, key === undefined ? undefined : { key, recordId }))
     const { index, result } = await this.quota.admit(command, () => {
       fence?.()
+      if (this.runningRestores.size > 0) refuseDuringRestore(state, command)
       return guard ? guard.propose(append) : append()
     })
     this.#proposed.add(1)
@@ -309,7 +313,9 @@ export class ServerRegistry implements Registry {
       restore,
     })
     const restored = raft.restoreSnapshot(adopt(content, adoption, this.quota))
-    this.#restored = restored.catch(() => {})
+    this.runningRestores.add(adoption)
+    const forget = (): void => void this.runningRestores.delete(adoption)
+    this.#restored = restored.then(forget, forget)
     return { index: await restored, losses: adoption.losses }
   }
 
@@ -344,6 +350,12 @@ export class ServerRegistry implements Registry {
       })),
     }
   }
+}
+
+function refuseDuringRestore(state: StateStore, command: Command): void {
+  for (const table of state.schema.tables)
+    if (table.conflictsWithRestore?.(command, state.table(table).rows().size))
+      throw failure('api.busy', { reason: 'a restore is running, and would undo this change' })
 }
 
 async function* adopt(

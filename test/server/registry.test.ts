@@ -3,6 +3,7 @@ import { Stores } from '../../src/state/namespaces/stores.ts'
 import { ServerRegistry } from '../../src/server/registry.ts'
 import { failure } from '../../src/base/failure.ts'
 import { silentMetrics } from '../../src/base/metrics.ts'
+import { changeEntries } from '../../src/features/mesh/writes/apply.ts'
 import { aCheck, aNode, Registry } from '../state/builders.ts'
 import { ManualClock } from '../support/manual-clock.ts'
 import { newStore } from '../support/new-store.ts'
@@ -126,4 +127,34 @@ test('an unchanged registration needs no log entry, but a majority', async () =>
     registryOn({ status, readBarrier }, log.store).write(command)
   expect(await writeWith(async () => {})).toEqual({ index: 2, result: { done: true } })
   await expect(writeWith(() => Promise.reject(deposed))).rejects.toBe(deposed)
+})
+
+test('while a restore runs, it refuses the changes of peerings and exports that the restore would undo', async () => {
+  const restore = Promise.withResolvers<number>()
+  const raft = {
+    restoreSnapshot: () => restore.promise,
+    propose: async () => ({ index: 1, result: { done: true } }),
+  }
+  const state = newStore()
+  const registry = registryOn(raft, state)
+  registry.quota.admit = (_, propose) => propose()
+  const creation = { type: 'change-peering', verb: 'create', name: 'east', id: '1' } as const
+  const revocation = changeEntries([{ delete: { kind: 'exported-services', name: 'default' } }])
+  const outcomes = () =>
+    Promise.all(
+      [creation, revocation].map((command) =>
+        registry.write(command).then(
+          () => 'done',
+          ({ code }) => code,
+        ),
+      ),
+    )
+  const restored = registry.restore(nothing())
+  await new Promise((resolve) => setImmediate(resolve))
+  expect(await outcomes()).toEqual(['api.busy', 'done'])
+  state.apply(1, creation)
+  expect(await outcomes()).toEqual(['api.busy', 'api.busy'])
+  restore.resolve(2)
+  await restored
+  expect(await outcomes()).toEqual(['done', 'done'])
 })

@@ -91,7 +91,9 @@ function doubtfulLast(registry: RegistryContext['registry'], targets: readonly T
   const isDoubtful = (target: Target): boolean =>
     typeof target === 'string'
       ? registry.isUnreachable(target)
-      : registry.state.table(peeringTable).rows().get(target.peer)?.state === 'FAILING'
+      : ['FAILING', 'ESTABLISHING'].includes(
+          registry.state.table(peeringTable).rows().get(target.peer)?.state ?? '',
+        )
   return targets.toSorted((a, b) => Number(isDoubtful(a)) - Number(isDoubtful(b)))
 }
 

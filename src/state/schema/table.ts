@@ -246,6 +246,11 @@ type Declaration<Row, Unique extends string, Group extends string> = Writes<Row>
   readonly preservedInRestore?: (
     present: readonly Row[],
   ) => readonly { readonly table: TableRef; readonly key: string }[]
+  /**
+   * Whether the command changes what `afterRestore` or `preservedInRestore` keep of the present state. A restore copies
+   * that long before it commits, and would undo such a write. So the leader refuses it meanwhile.
+   */
+  readonly conflictsWithRestore?: (command: Command, recordCount: number) => boolean
   /** A namespace with such a record is only deleted by force. */
   readonly keepsNamespace?: true
   /** The format level from which `afterRestore` applies, if that is above the level of the table. */

@@ -94,16 +94,16 @@ export function adoption(schema: Schema, owner: Owner): Adoption {
   const renewed = new Set(schema.tables.filter(({ isNewAfterRestore }) => isNewAfterRestore).map(tableTopic))
   const held = heldTables(schema, owner)
   const heldTopics = new Set([...held.keys()].map(tableTopic))
-  const isPreserved = preservedRecords(schema, owner)
+  let isPreserved: ReturnType<typeof preservedRecords> = new Map()
   const reader = new SnapshotReader(schema, (kind, body) => {
     owner.onRecord?.(kind, body)
     // The offset of this cluster follows the head instead, so the records are recounted.
     if (kind === kinds.indexOffset) return
-    if (kind === kinds.head) savedLevel = (body as Head).format
+    if (kind === kinds.head)
+      [savedLevel, isPreserved] = [(body as Head).format, preservedRecords(schema, owner)]
     if (kind === kinds.end) {
       for (const frame of framesAfterRestore(schema, held, owner, offset, savedLevel)) add(...frame)
-      for (const [table, matches] of isPreserved)
-        for (const record of owner.recordsOf(table).filter(matches)) add(table.snapshotKind, record)
+      for (const frame of preservedFrames(isPreserved, owner)) add(...frame)
       return add(kind, { records: count } satisfies End)
     }
     const topic = kind === kinds.scope ? (body as IndexRow)[0] : ''
@@ -168,6 +168,11 @@ function preservedRecords(schema: Schema, owner: Owner): ReadonlyMap<Table, (rec
       (record) => preserved.some(({ key }) => storedKey(table, key) === storedKey(table, table.key(record))),
     ]),
   )
+}
+
+function* preservedFrames(isPreserved: ReturnType<typeof preservedRecords>, owner: Owner): Generator<Frame> {
+  for (const [table, matches] of isPreserved)
+    for (const record of owner.recordsOf(table).filter(matches)) yield [table.snapshotKind, record]
 }
 
 function* framesAfterRestore(

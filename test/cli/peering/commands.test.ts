@@ -159,8 +159,8 @@ test.each([
   })
 })
 
-test('unexport removes the name from the entry and from the list', async () => {
-  const { code, writes } = await run('services unexport -name=db -consumer-peers=east', {
+test('unexport removes the name from the entry and from the list, in any letter case', async () => {
+  const { code, writes } = await run('services unexport -name=db -consumer-peers=EAST', {
     ...east({ Exports: ['DB', 'web'] }),
     'GET /v1/exported-services': [200, []],
     [entryPath]: [200, { Services: [listed('db', 'east'), listed('web', 'east')], ModifyIndex: 5 }],

@@ -21,6 +21,7 @@ test("Consul's token and stream lead to its services, its route and its deletion
   const far = leader.connect()
 
   await far.send(...framesOf('export'))
+  await leader.pass(1_000)
   expect([leader.rows(), leader.conditions(), isAwaited(leader.peering())]).toEqual([
     ['db-1', 'web-1', 'web-2'],
     {},

@@ -1,7 +1,7 @@
 /** What the leader sends to a peer. */
 import { afterEach, expect, test } from 'vitest'
 import { exportMessage } from '../../../src/features/peering/core/export-message.ts'
-import { exportsOf } from '../../../src/features/peering/core/exports.ts'
+import { Links } from '../../../src/features/peering/link/links.ts'
 import { decode, instancesIn, resourceTypes } from '../../../src/features/peering/protocol/messages.ts'
 import { configEntry } from '../../../src/features/mesh/entries/entry.ts'
 import { runSteps } from '../../../src/base/steps.ts'
@@ -73,6 +73,32 @@ test('* exports later services, and a repeated subscription sends nothing again'
   expect(await news(far)).toEqual(['[a]', 'a: a-1'])
   await far.send(...subscriptions)
   expect(await news(far)).toEqual([])
+})
+
+test("the stream of a deleted peering gets nothing of its successor's", async () => {
+  const far = await exporting([])
+  register('secret', 1)
+  await news(far)
+  const { registry } = leader
+  // The leader's pass over its links now pauses.
+  leader.update({ exports: [] })
+  await leader.pass(0)
+  registry.apply({ type: 'change-peering', verb: 'delete', name: 'east', id: leader.peering().id })
+  leader.accept('east', { exports: ['secret'] })
+  expect(await news(far)).toEqual([])
+})
+
+test('a service that is withdrawn during a pass does not leave', async () => {
+  const far = await exporting([])
+  await news(far)
+  const { state } = leader.registry
+  const instances = state.instances.bind(state)
+  state.instances = (name) => {
+    if (name === 'a') leader.update({ exports: ['a'] })
+    return instances(name)
+  }
+  leader.update({ exports: ['a', 'b'] })
+  expect(await news(far)).toEqual(['[a,b]', 'a: ', '[a]'])
 })
 
 test('nothing leaves before a read barrier', async () => {
@@ -159,9 +185,12 @@ test("the entry adds to a peering's own list, but only where it applies", () => 
   ].map(([Name, Peer]) => ({ Name, Consumers: [{ Peer }] }))
   const put = configEntry.fromJson({ Kind: 'exported-services', Name: 'default', Services })
   leader.registry.apply({ type: 'change-entries', changes: [{ put }], countMax: 10 } as Command)
-  const names = (usesEntry: boolean) => exportsOf(leader.registry.state, 'east', usesEntry).names
-  expect([names(true), names(false)]).toEqual([
+  const { links, hub } = leader
+  const namesWith = (ports: object) => new Links({ ...links.ports, ...ports }, hub).exportsOf('east').names
+  const inDev = { registry: { state: leader.registry.state, namespace: 'dev' } }
+  expect([{}, { replicator: {} }, inDev].map(namesWith)).toEqual([
     ['Both', 'entry', 'own'],
+    ['Both', 'own'],
     ['Both', 'own'],
   ])
 })

@@ -24,6 +24,12 @@ test.each<[string, Parameters<typeof instance>[2], string]>([
   ['a long ID', { Service: { ID: 'x'.repeat(1_025) } }, '1024 characters'],
   ['a port that SRV cannot hold', { Service: { Port: 70_000 } }, 'port or a weight'],
   ['a negative weight', { Service: { Weights: { Passing: -1 } } }, 'port or a weight'],
+  [
+    'a key that no TXT record should have',
+    { Node: { Meta: { ['k'.repeat(129)]: '' } } },
+    'metadata of its node',
+  ],
+  ['a value that none can have', { Node: { Meta: { k: 'v'.repeat(70_000) } } }, 'metadata of its node'],
   ['a large record', { Service: { Tags: ['x'.repeat(140_000)] } }, 'larger than 128'],
   ['many values', { Service: { Tags: Array.from({ length: 9_000 }, () => '') } }, 'more than 8192 values'],
   [

@@ -1,10 +1,11 @@
 /** What the leader stores of a peer's messages. */
 import { afterEach, describe, expect, test } from 'vitest'
 import { failure } from '../../../src/base/failure.ts'
-import { resourceTypes } from '../../../src/features/peering/protocol/messages.ts'
+import { encode, resourceTypes } from '../../../src/features/peering/protocol/messages.ts'
 import { importTable } from '../../../src/features/peering/state/imports.ts'
 import { isAwaited } from '../../../src/features/peering/state/peerings.ts'
 import { instance, instances, list, resource, service } from './far-side.ts'
+import { imported } from './reads/imports.ts'
 import { Leader } from './world.ts'
 
 let leader: Leader
@@ -117,6 +118,46 @@ test('after a restore or a failed write, the last messages are stored again', as
   expect(leader.rows()).toEqual(['a-1'])
 })
 
+test('a new stream compares only after the writes of the previous one are applied', async () => {
+  const first = connected()
+  await first.send(list('a'), service('a', [instance('a', 1)]))
+  const { registry } = leader
+  const [write, gate] = [registry.write.bind(registry), Promise.withResolvers<void>()]
+  registry.write = (command) => gate.promise.then(() => write(command))
+  await first.send(service('a', [instance('a', 2)]))
+  await leader.connect().send(list('a'), service('a', [instance('a', 1)]))
+  gate.resolve()
+  await leader.pass()
+  expect(leader.rows()).toEqual(['a-1'])
+})
+
+test('a late write reaches no other peering of the same name', async () => {
+  await connected().send(list('a'))
+  const late = {
+    name: 'east',
+    id: 'former',
+    put: [imported('a', 1)],
+    removed: [],
+    isReplacement: false,
+    arrived: [],
+  }
+  leader.registry.apply({ type: 'change-imports', ...late })
+  expect(leader.rows()).toEqual([])
+})
+
+test('a dialer stores changing addresses at most once a second', async () => {
+  leader = new Leader('-hcl=peering { enabled = false }')
+    .accept('east', { privateKey: '', streamSecret: 's' })
+    .lead()
+  const far = leader.connect()
+  await far.send(list())
+  const { index } = leader.registry
+  for (let port = 1; port <= 20; port++)
+    await far.send(resource(resourceTypes.addresses, '', encode('Names', { names: [`a:${port}`] })))
+  await leader.pass(2_000)
+  expect([leader.peering().addresses, leader.registry.index - index <= 4]).toEqual([['a:20'], true])
+})
+
 test('reading goes on while a write waits, and only the newest message is stored', async () => {
   const far = connected()
   await far.send(list('a'), service('a', [instance('a', 1)]))
@@ -163,20 +204,51 @@ describe('the quota', () => {
     expect(leader.rows().length).toBeGreaterThan(0)
   })
 
-  test('failures and removals arrive although the registry refuses all growth', async () => {
+  test('an instance that outgrows it keeps its old tags, but never its old address', async () => {
+    const far = await full()
+    const large = { Tags: ['x'.repeat(20_000)] }
+    const changed = [
+      instance('a', 10, { Service: large, status: 'warning' }),
+      instance('a', 11, { Service: { ...large, Port: 81 } }),
+    ]
+    await far.send(service('a', [...changed, ...instances('a', 12, 18)]))
+    expect(leader.rows().slice(0, 2)).toEqual(['a-10:warning', 'a-12'])
+  })
+
+  /** Other records have filled the registry. */
+  async function refusing({ hasReserve }: { hasReserve: boolean }) {
     const far = connected()
-    await far.send(list('a'), service('a', instances('a', 1, 3)))
+    await far.send(list('a', 'b'), service('a', instances('a', 1, 3)), service('b', instances('b', 1, 2)))
     const { registry } = leader
     const write = registry.write.bind(registry)
     registry.write = (command) =>
-      registry.state.growth(command, 0) > 0 && command.type === 'change-imports'
+      command.type === 'change-imports' &&
+      registry.state.growth(command, 0) > 0 &&
+      !(hasReserve && command.isReplacement)
         ? Promise.reject(failure('limits.state-quota', { reason: 'the disk is full' }))
         : write(command)
+    return far
+  }
+
+  test('failures and removals arrive although the registry refuses all growth', async () => {
+    const far = await refusing({ hasReserve: false })
     await far.send(
-      service('a', [instance('a', 1, { status: 'critical' }), instance('a', 2), ...instances('a', 7, 3)]),
+      service('a', [instance('a', 1, { status: 'critical' }), instance('a', 2), ...instances('a', 70, 3)]),
     )
-    expect(leader.rows()).toEqual(['a-1:critical', 'a-2'])
+    expect(leader.rows()).toEqual(['a-1:critical', 'a-2', 'b-1', 'b-2'])
     expect(leader.conditions()['peering-incomplete']).toContain('the disk is full')
+  })
+
+  test("one service's addition does not keep another's deployment from the registry's reserve", async () => {
+    const far = await refusing({ hasReserve: true })
+    const gate = Promise.withResolvers<void>()
+    const { write } = leader.registry
+    leader.registry.write = (command) => gate.promise.then(() => write(command))
+    await far.send(service('a', instances('a', 1, 2)))
+    await far.send(service('a', instances('a', 1, 4)), service('b', instances('b', 100, 2)))
+    gate.resolve()
+    await leader.pass()
+    expect(leader.rows()).toEqual(['a-1', 'a-2', 'b-100', 'b-101'])
   })
 })
 
@@ -214,7 +286,7 @@ describe('foreign input', () => {
       'a list of 30,000 names',
       () => [list(...Array.from({ length: 30_000 }, String))],
       8,
-      'more than 20000 values',
+      'more than 10000 values',
     ],
     ['a malformed frame', () => [Buffer.of(0x1a, 0x7f)], 12, 'malformed'],
   ])('%s ends the stream, and leaves the rows', async (_, frames, code, text) => {

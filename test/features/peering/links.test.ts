@@ -8,6 +8,7 @@ import {
   PeerError,
   statusOf,
 } from '../../../src/features/peering/protocol/peer-error.ts'
+import { fateOfPair } from '../../../src/features/peering/link/pairs.ts'
 import { hasImports } from '../../../src/features/peering/state/peerings.ts'
 import { aNode, aService } from '../../state/builders.ts'
 import { instance, instances, list, service } from './far-side.ts'
@@ -56,22 +57,27 @@ test('neither short streams nor elections reset the timer; a lasting stream does
   for (let round = 0; round < 4; round++) {
     leader.lead()
     const short = leader.connect()
-    await short.send(list('a'))
+    await short.send(list('a'), service('a', []))
     await short.stayFor(20_000)
     await short.hangUp()
   }
   const far = leader.connect()
-  await far.send(list('a'))
+  await far.send(list('a'), service('a', []))
   await far.stayFor(50_000)
   expect([leader.peering().state, codes()]).toEqual(['ACTIVE', ['peering-down']])
   await far.stayFor(14_000)
   expect([codes(), leader.peering().downSinceMs]).toEqual([[], 0])
 })
 
-test('a peer that sends heartbeats but withholds its list is down', async () => {
+test.each([
+  ['its list', [], 'has not yet delivered'],
+  ['a listed service', [list('a', 'b'), service('a', [])], 'has not sent b'],
+])('a peer that sends heartbeats but withholds %s is down', async (_, frames, text) => {
   leader = new Leader().accept().lead()
-  await leader.connect().stayFor(130_000)
-  expect(codes()).toEqual(['peering-down'])
+  const far = leader.connect()
+  await far.send(...frames)
+  await far.stayFor(130_000)
+  expect(leader.conditions()).toEqual({ 'peering-down': expect.stringContaining(text) })
 })
 
 test("the peer's deletion terminates the peering at once, and its rows and secrets go", async () => {
@@ -157,4 +163,20 @@ test("a follower's refusal names the leader for the dialer", () => {
     leaderHintIn(errorOf(statusOf(notLeader(address)))),
   )
   expect(hints).toEqual(['[::1]:8303', undefined])
+})
+
+test.each([
+  ['its other half exists', [{ peerId: 'own' }], [], 'keep'],
+  ['its other half is deleted', [], [], 'terminate'],
+  ['the other namespace is deleted', undefined, [], 'delete'],
+  ['the other namespace is deleted, but it has shared names', undefined, ['a'], 'terminate'],
+])('the fate of a half if %s', (_, others, sharedNames, fate) => {
+  const other = new Leader()
+  for (const patch of others ?? []) other.accept('east', patch)
+  const namespaces = {
+    ...other.registry.namespaces,
+    others: () => new Map(others && [['dev', other.registry]]),
+  }
+  const own = { ...new Leader().accept().peering(), id: 'own', pairedNamespace: 'dev', sharedNames }
+  expect(fateOfPair(namespaces, own)).toBe(fate)
 })

@@ -21,7 +21,8 @@ function subjectOf({ flags }: Call<typeof exportFlags>): { service: string; peer
     throw new CliError('There are no admin partitions; name peers with -consumer-peers')
   const service = required('name', flags.name)
   const peers = commaSeparated('consumer-peers', required('consumer-peers', flags['consumer-peers']))
-  return { service, peers }
+  // Peers have names in lower case, and the entry matches them in any.
+  return { service, peers: peers.map((peer) => peer.toLowerCase()) }
 }
 
 export const exportService = agentCommand({

@@ -49,7 +49,7 @@ export function removeFromEntry(api: AgentApi, service: string, peers: readonly 
   return editEntry(api, (services) =>
     services.flatMap((each) => {
       if (!isSameName(each.Name, service)) return each
-      const Consumers = (each.Consumers ?? []).filter(({ Peer = '' }) => !peers.includes(Peer))
+      const Consumers = (each.Consumers ?? []).filter(({ Peer = '' }) => !peers.includes(Peer.toLowerCase()))
       return Consumers.length > 0 ? { ...each, Consumers } : []
     }),
   )

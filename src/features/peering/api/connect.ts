@@ -2,7 +2,6 @@
 import type { Call } from '../../../api/call.ts'
 import { jsonReply } from '../../../api/replies.ts'
 import { badRequest, failure } from '../../../base/failure.ts'
-import { gates } from '../../../base/format-level.ts'
 import { newKeyPair } from '../../../base/tls/keys.ts'
 import type { ApiReply } from '../../../ports/request.ts'
 import { decodeBody, each, ignored, onlyDefault } from '../../../records/decode.ts'
@@ -15,7 +14,7 @@ import { isAcceptor, isDialer, withoutRole, type Peering, type PeeringPatch } fr
 import type { Identity } from '../transport/transport.ts'
 import type { PeeringContext } from './context.ts'
 import { requireReconnecting } from './rights.ts'
-import { currentPeering, storePeering } from './store.ts'
+import { currentPeering, requireWritable, storePeering } from './store.ts'
 
 const common = { name: field('PeerName', text), meta: field('Meta', labels) }
 const options = { alsoAccepted: { Partition: onlyDefault, ...each(ignored, 'Datacenter', 'Token') } }
@@ -131,8 +130,7 @@ export async function establish(context: PeeringContext, call: Call): Promise<Ap
   // Everything that could refuse the write comes first, because the exchange spends the token.
   requireEnabled(context)
   requireDialable(context, call, { before: existing, token })
-  // This empty write fails with the names of the servers that hold the level down.
-  if (registry.state.formatLevel < gates.peering) await registry.write({ type: 'sweep-imports', keys: [] })
+  await requireWritable(context, name)
   const connect = async (): Promise<number | undefined> => {
     const { exchangeSecret } = await import('../link/dialer.ts')
     const { secret: _spent, ...route } = token

@@ -41,5 +41,10 @@ export async function storePeering(
   throw failure('api.busy', { reason: `the peering ${name} keeps changing` })
 }
 
+/** Rejects as a change would now: below format level 9, or during a restore. No peering has this ID, so nothing is deleted. */
+export async function requireWritable({ registry }: PeeringContext, name: string): Promise<void> {
+  await registry.write({ type: 'change-peering', verb: 'delete', name, id: '' })
+}
+
 export const notFound = (name: string): Error =>
   failure('api.not-found', { reason: `Peering not found for ${JSON.stringify(name)}` })

@@ -2,7 +2,7 @@
 import type { Steps } from '../../../base/steps.ts'
 import { recordBytes } from '../../../state/usage/footprint.ts'
 import { importKey, type ImportData } from '../state/imports.ts'
-import { differsOnlyInStatus, type ServiceDiff } from './import-diff.ts'
+import { differsOnlyInStatus, type Replacement, type ServiceDiff } from './import-diff.ts'
 
 /** A change that must stay within one log entry. */
 export interface RowWrite {
@@ -12,8 +12,10 @@ export interface RowWrite {
   readonly removed?: string
   /** What it adds to the quota. */
   readonly growth: number
-  /** Whether it adds an instance without replacing one. */
+  /** Whether it adds an instance without replacing one, and so may not use a reserve. */
   readonly isAddition?: true
+  /** What must be written even if there is no room for this: failures and removals always arrive. */
+  readonly fallback?: RowWrite
 }
 
 export interface Room {
@@ -25,56 +27,50 @@ export interface Room {
 
 export interface ImportPlan {
   readonly writes: readonly RowWrite[]
-  /** How many instances are left out. */
+  /** How many instances are left out, or outdated. */
   readonly unfit: number
 }
 
 const healthRank = { passing: 0, none: 0, warning: 1, critical: 2 } as const
 
 const removal = (row: ImportData): RowWrite => ({ removed: importKey(row), growth: -recordBytes(row) })
+const statusChange = (row: ImportData): RowWrite => ({ status: [importKey(row), row.status], growth: 0 })
+const endpointOf = ({ node, service }: ImportData): string =>
+  `${service.address || node.address} ${service.port}`
+
+function update(change: Replacement): RowWrite {
+  const { before, after } = change
+  if (differsOnlyInStatus(change)) return statusChange(after)
+  // Old tags are better than no instance, but an old address would be a wrong answer.
+  const fallback = endpointOf(before) === endpointOf(after) ? statusChange(after) : removal(before)
+  return { put: after, growth: recordBytes(after) - recordBytes(before), fallback }
+}
+
+function addition(put: ImportData, replaced: ImportData | undefined): RowWrite {
+  if (!replaced) return { put, growth: recordBytes(put), isAddition: true }
+  const fallback = removal(replaced)
+  return { ...fallback, put, growth: recordBytes(put) + fallback.growth, fallback }
+}
 
 /**
  * A large service takes several log entries, and readers see each. So every removal goes together with an addition for
  * as long as there are any, with the healthy ones first. A deployment that replaces all instances never empties it.
  */
 export function* planImport({ added, changed, removed }: ServiceDiff, room: Room): Steps<ImportPlan> {
-  const writes: RowWrite[] = []
-  const removals: RowWrite[] = []
-  let free = room.bytes
-  let unfit = 0
-  const fits = (bytes: number, isReplacement: boolean): boolean => {
-    const isFit = bytes <= Math.max(0, free + (isReplacement ? room.reserveBytes : 0))
-    if (isFit) free -= bytes
-    else unfit++
-    return isFit
-  }
-  // Those beyond the number of additions make room for all others. The rest count against their own replacement.
-  for (const row of removed) yield removals.push(removal(row))
-  for (const { growth } of removals.slice(added.length)) free -= growth
-  const outgrown: RowWrite[] = []
-  for (const change of changed) {
-    const { before, after } = change
-    const growth = recordBytes(after) - recordBytes(before)
-    if (differsOnlyInStatus(change)) writes.push({ status: [importKey(after), after.status], growth: 0 })
-    else if (fits(growth, true)) writes.push({ put: after, growth })
-    // Its old address or port would be a wrong answer.
-    else outgrown.push(removal(before))
-    yield
-  }
+  const wanted: RowWrite[] = []
+  for (const change of changed) yield wanted.push(update(change))
   const byHealth = added.toSorted((a, b) => healthRank[a.status] - healthRank[b.status])
-  for (const [at, put] of byHealth.entries()) {
-    const replaced = removals[at]
-    const growth = recordBytes(put) + (replaced?.growth ?? 0)
-    if (fits(growth, replaced !== undefined))
-      writes.push({ ...(replaced ?? { isAddition: true }), put, growth })
-    else if (replaced) outgrown.push(replaced)
-    yield
-  }
-  return { writes: [...writes, ...outgrown, ...removals.slice(added.length)], unfit }
-}
+  for (const [at, row] of byHealth.entries()) yield wanted.push(addition(row, removed[at]))
+  const surplus: RowWrite[] = []
+  for (const row of removed.slice(added.length)) yield surplus.push(removal(row))
 
-/** What remains of a write that the registry has refused: failures and removals always arrive. */
-export function withoutGrowth({ put, status, removed }: RowWrite): RowWrite {
-  const newStatus = status ?? (put && ([importKey(put), put.status] as const))
-  return { ...(newStatus && { status: newStatus }), ...(removed !== undefined && { removed }), growth: 0 }
+  let free = surplus.reduce((bytes, { growth }) => bytes - growth, room.bytes)
+  const [fitting, fallbacks]: [RowWrite[], RowWrite[]] = [[], []]
+  for (const write of wanted) {
+    const fits = write.growth <= Math.max(0, free + (write.isAddition ? 0 : room.reserveBytes))
+    if (fits) free -= write.growth
+    if (fits) fitting.push(write)
+    else if (write.fallback) fallbacks.push(write.fallback)
+  }
+  return { writes: [...fitting, ...fallbacks, ...surplus], unfit: wanted.length - fitting.length }
 }

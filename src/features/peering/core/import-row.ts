@@ -34,6 +34,7 @@ export function importRow(bytes: Buffer, name: string, place: ImportPlace): Impo
   if (![node.name, service.name, service.id].every(isName))
     throw invalid(`a name has a control character, or more than ${nameLengthMax} characters`)
   if (!hasValidNumbers(Service)) throw invalid('its port or a weight is not between 0 and 65535')
+  if (!fitsInDns(node)) throw invalid(`the metadata of its node exceeds ${nodeMetaLimits}`)
   const row: ImportData = {
     peer: place.peer,
     datacenter: Node?.Datacenter ?? '',
@@ -48,6 +49,14 @@ export function importRow(bytes: Buffer, name: string, place: ImportPlace): Impo
 }
 
 const isName = (name: string): boolean => name.length <= nameLengthMax && !/\p{Cc}/u.test(name)
+
+const nodeMetaLimits = '256 pairs, with keys of 128 characters and values of 8,192'
+
+/** DNS answers carry a node's metadata as TXT records. One that is too long would fail the answer for the whole service. */
+function fitsInDns({ meta = {} }: NodeData): boolean {
+  const pairs = Object.entries(meta)
+  return pairs.length <= 256 && pairs.every(([key, value]) => key.length <= 128 && value.length <= 8_192)
+}
 
 /** `readService` would turn any other into 0. A negative port is valid, because some frameworks register -1 for none. */
 function hasValidNumbers(sent: Instance['Service']): boolean {

@@ -47,6 +47,11 @@ export class Inbox {
     this.listed = listed
   }
 
+  /** A listed service without a message, if there is one. */
+  firstMissing(): string | undefined {
+    return this.listed?.values().find((name) => !this.#messages.has(name))
+  }
+
   /** What the rows of a service should be. Undefined while that is unknown, and they must stay. */
   messageOf(name: string): Buffer | undefined {
     if (!this.listed) return undefined

@@ -7,7 +7,7 @@ export const toleratedMs = 60_000
 /** What the leader sees of a stream that the peer has accepted. */
 export interface StreamView {
   readonly ageMs: number
-  /** Whether the peer's list has arrived, and the last attempt to store its messages has succeeded. */
+  /** Whether the peer's list and a message for each of its services have arrived, and storing them has not failed. */
   readonly isApplied: boolean
 }
 
@@ -23,10 +23,10 @@ export function nextStatus(before: Status, stream: StreamView | undefined, nowMs
   const stateSinceMs = state === before.state ? before.stateSinceMs : nowMs
   if (stream?.isApplied && stream.ageMs >= toleratedMs)
     return { state, stateSinceMs, downSinceMs: 0, isDown: false }
-  const isWaiting = state === 'FAILING' || state === 'ESTABLISHING'
-  const isStuck = stream !== undefined && !stream.isApplied && stream.ageMs >= toleratedMs
-  const downSinceMs = before.downSinceMs || (isWaiting || isStuck ? nowMs : 0)
-  const isOverdue = (isWaiting || isStuck) && nowMs - downSinceMs >= toleratedMs
+  // A young stream has yet to prove itself, and an unused token is no outage. Both leave the timer as it is.
+  const isBroken = stream ? stream.ageMs >= toleratedMs : state === 'FAILING' || state === 'ESTABLISHING'
+  const downSinceMs = before.downSinceMs || (isBroken ? nowMs : 0)
+  const isOverdue = isBroken && nowMs - downSinceMs >= toleratedMs
   return { state, stateSinceMs, downSinceMs, isDown: before.isDown || isOverdue }
 }
 

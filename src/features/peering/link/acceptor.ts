@@ -17,10 +17,12 @@ const denied = (): PeerError => new PeerError('denied', 'the secret is wrong')
 export function acceptPeer(socket: Socket, hub: Hub, onAdmitted: () => void): void {
   acceptCall(socket, {
     identityOf: (serverName) => hub.acceptorOf(serverName)?.peering,
-    serve(call) {
-      serve(call, hub, onAdmitted).catch((error: unknown) => call.close(statusOf(refusalFor(error))))
-    },
+    serve: (call) => serveCall(call, hub, onAdmitted),
   })
+}
+
+export function serveCall(call: IncomingCall, hub: Hub, onAdmitted: () => void): void {
+  serve(call, hub, onAdmitted).catch((error: unknown) => call.close(statusOf(refusalFor(error))))
 }
 
 /** Our own errors may name servers and sizes, which are no business of a stranger. */

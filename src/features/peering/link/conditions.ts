@@ -1,5 +1,6 @@
 /** What is wrong with the peerings of one namespace. Only the leader knows. */
 import type { Condition } from '../../../base/condition.ts'
+import { excerpt } from '../protocol/peer-error.ts'
 import { hasSecrets, isDialer, type Peering } from '../state/peerings.ts'
 import type { Links } from './links.ts'
 
@@ -28,6 +29,9 @@ function downMessage(links: Links, peering: Peering): string {
   const { name, state, downSinceMs } = peering
   if (state === 'TERMINATED') return `the peer ${name} has no imports: ${causeOf(links, peering)}`
   if (state === 'PENDING') return `the peer ${name} has not used its new token; run 'peering establish' there`
+  const missing = links.linkOf(peering)?.session?.importer.missing
+  if (missing !== undefined)
+    return `the peer ${name} is connected, but has not sent ${excerpt(missing, 64)}; check its log`
   if (state === 'ACTIVE')
     return `the peer ${name} is connected, but its stream has not yet delivered changes for a minute`
   const since = new Date(downSinceMs).toISOString().replace(/\.\d+/, '')

@@ -12,7 +12,7 @@ import { exportMessage, isSameMessage, type ExportMessage } from '../core/export
 import { messageBytesMax, type Channel } from '../protocol/channel.ts'
 import { encode, resourceTypes } from '../protocol/messages.ts'
 import { excerpt } from '../protocol/peer-error.ts'
-import { isAcceptor, type Peering } from '../state/peerings.ts'
+import { isAcceptor, isSameLink, type Peering } from '../state/peerings.ts'
 import type { Links } from './links.ts'
 import { Workload } from './workload.ts'
 
@@ -93,14 +93,15 @@ export class Exporter {
   }
 
   async #pass(life: Cancellation): Promise<void> {
-    const { links, channel } = this.#parts
+    const { links, channel, peering } = this.#parts
     const isSubscribed =
       this.#subscribed.has(resourceTypes.list) && this.#subscribed.has(resourceTypes.service)
     const hasRoom = (): boolean => channel.queuedBytes <= queuedBytesMax
     if (!isSubscribed || !hasRoom() || (!this.#isListDue && this.#due.size === 0)) return
     // A deposed leader may lack an export or an instance, and the peer would delete it.
     await links.ports.registry.readBarrier('default')
-    if (life.cancelled) return
+    // The stream outlives its peering for a moment. A new one of that name may have other exports, for another peer.
+    if (life.cancelled || !isSameLink(peering, links.get(peering.name))) return
     if (this.#isListDue) this.#sendList()
     // A copy, so that a service that keeps changing cannot keep the pass from ending.
     for (const name of Array.from(this.#due)) {

@@ -1,13 +1,19 @@
 /** Collects the writes of several services into log entries that each take a few milliseconds to apply. */
 import { isFailure } from '../../../base/failure.ts'
 import type { Registry } from '../../../ports/registry.ts'
-import { withoutGrowth, type RowWrite } from '../core/import-plan.ts'
-import type { ChangeImports } from '../state/imports.ts'
+import type { RowWrite } from '../core/import-plan.ts'
 import type { PeeringRef } from '../state/peerings.ts'
 import { rowsPerEntry } from './sweep.ts'
 
 /** Below the most that one write may take from the registry's reserve. */
 const replacementGrowthMax = 16_384
+
+/** What is left of a write after the registry has refused its batch once, and after it has refused it twice. */
+const reductions: readonly ((write: RowWrite) => RowWrite | undefined)[] = [
+  // One service's new instance must not keep another's deployment from the reserve.
+  (write) => (write.isAddition ? undefined : write),
+  (write) => (write.growth > 0 ? write.fallback : write),
+]
 
 export class ImportBatch {
   /** The services whose writes the registry's quota has cut short, with its reason. */
@@ -16,10 +22,9 @@ export class ImportBatch {
   growth = 0
   readonly #registry: Registry
   readonly #peering: PeeringRef
-  #writes: RowWrite[] = []
-  #services = new Set<string>()
+  #replacementGrowth = 0
+  #writes: { readonly service: string; readonly write: RowWrite }[] = []
   #arrived: string[] = []
-  #isReplacement = true
 
   constructor(registry: Registry, { name, id }: PeeringRef) {
     this.#registry = registry
@@ -27,15 +32,14 @@ export class ImportBatch {
   }
 
   get isFull(): boolean {
-    const usesReserve = this.#isReplacement && this.growth > replacementGrowthMax
-    return usesReserve || Math.max(this.#writes.length, this.#arrived.length) >= rowsPerEntry
+    const count = Math.max(this.#writes.length, this.#arrived.length)
+    return count >= rowsPerEntry || this.#replacementGrowth > replacementGrowthMax
   }
 
   add(service: string, write: RowWrite): void {
-    this.#writes.push(write)
-    this.#services.add(service)
+    this.#writes.push({ service, write })
     this.growth += write.growth
-    if (write.isAddition) this.#isReplacement = false
+    if (!write.isAddition) this.#replacementGrowth += write.growth
   }
 
   /** Call it after the last write of an awaited service. */
@@ -44,36 +48,40 @@ export class ImportBatch {
   }
 
   async flush(): Promise<void> {
-    if (this.#writes.length + this.#arrived.length === 0) return
-    try {
-      await this.#write(this.#writes)
-    } catch (error) {
-      if (!isFailure(error, 'limits.state-quota')) throw error
-      for (const service of this.#services) this.refused.set(service, error.message)
-      await this.#write(this.#writes.map(withoutGrowth))
-    }
+    if (this.#writes.length + this.#arrived.length > 0) await this.#writeWhatFits(reductions)
     this.#writes = []
-    this.#services = new Set()
     this.#arrived = []
-    this.#isReplacement = true
-    this.growth = 0
+    this.growth = this.#replacementGrowth = 0
   }
 
   /** Resolves when all earlier writes of this leader are applied. */
-  async barrier(): Promise<void> {
-    await this.#write([])
+  barrier(): Promise<void> {
+    return this.#write([])
+  }
+
+  async #writeWhatFits([reduce, ...further]: typeof reductions): Promise<void> {
+    try {
+      await this.#write(this.#writes.map(({ write }) => write))
+    } catch (error) {
+      if (!reduce || !isFailure(error, 'limits.state-quota')) throw error
+      this.#writes = this.#writes.flatMap(({ service, write }) => {
+        const rest = reduce(write)
+        if (rest !== write) this.refused.set(service, error.message)
+        return rest ? [{ service, write: rest }] : []
+      })
+      await this.#writeWhatFits(further)
+    }
   }
 
   async #write(writes: readonly RowWrite[]): Promise<void> {
-    const command: ChangeImports = {
+    await this.#registry.write({
       type: 'change-imports',
       ...this.#peering,
       put: writes.flatMap(({ put }) => put ?? []),
       statuses: writes.flatMap(({ status }) => (status ? [status] : [])),
       removed: writes.flatMap(({ removed }) => removed ?? []),
-      isReplacement: this.#isReplacement,
+      isReplacement: !writes.some(({ isAddition }) => isAddition),
       arrived: this.#arrived,
-    }
-    await this.#registry.write(command)
+    })
   }
 }

@@ -5,17 +5,15 @@ import { defaultNamespace } from '../../../base/rules/namespace.ts'
 import type { Steps } from '../../../base/steps.ts'
 import { formatBytes } from '../../../base/syntax/bytes.ts'
 import type { LeaderTask } from '../../../server/leader/task-loop.ts'
-import { sameContent } from '../../../state/tables/same-content.ts'
 import { foldCase } from '../../../state/topics.ts'
 import { diffService, type KnownInstances, type ServiceDiff } from '../core/import-diff.ts'
 import { planImport, type Room } from '../core/import-plan.ts'
 import type { ImportPlace } from '../core/import-row.ts'
 import { Inbox } from '../core/inbox.ts'
-import { areAddresses, areRoots } from '../core/token.ts'
 import { decode, resourceTypes } from '../protocol/messages.ts'
 import { excerpt, PeerError } from '../protocol/peer-error.ts'
 import { atPeer, importTable } from '../state/imports.ts'
-import { isDialer, type Peering, type PeeringPatch } from '../state/peerings.ts'
+import { type Peering } from '../state/peerings.ts'
 import { ImportBatch } from './import-batch.ts'
 import type { Links } from './links.ts'
 import { sweepImports } from './sweep.ts'
@@ -26,9 +24,6 @@ const quotaShare = 1 / 4
 const reserveShare = 1 / 8
 /** Nothing tells when there is room again. */
 const unfitRetryMs = 5_000
-
-/** Only the newest of each is checked, and not while reading the stream, because parsing certificates is slow. */
-type Pending = Partial<Record<'roots' | 'addresses', Buffer>>
 
 interface ImporterParts {
   readonly links: Links
@@ -54,8 +49,7 @@ export class Importer {
   readonly #known = new Map<string, KnownInstances>()
   readonly #unfit = new Set<string>()
   #retryAtMs = 0
-  #pending: Pending = {}
-  #route: PeeringPatch = {}
+  #lastList: Buffer | undefined
   /** `StateReader.restores` when all rows were last compared. Undefined if they must be compared again. */
   #comparedAt: number | undefined
   #wake = (): void => {}
@@ -72,6 +66,11 @@ export class Importer {
       namespace: registry.namespace,
       domains: domains.toSorted((a, b) => b.length - a.length),
     }
+  }
+
+  /** A service that the peer has listed, but not sent on this stream. */
+  get missing(): string | undefined {
+    return this.#inbox.firstMissing()
   }
 
   task(): LeaderTask {
@@ -100,21 +99,20 @@ export class Importer {
   /** Never waits. Throws a `PeerError` if the peer exports too much. */
   take(type: string, id: string, content: Buffer): void {
     if (type === resourceTypes.service) this.#inbox.takeService(id, content)
-    else if (type === resourceTypes.list) this.#takeList(content)
-    else if (type === resourceTypes.roots) this.#pending.roots = content
-    else if (type === resourceTypes.addresses) this.#pending.addresses = content
+    else this.#takeList(content)
     this.#wake()
   }
 
   /** At once, because a list drops the messages that came before it, but not those that follow. */
   #takeList(content: Buffer): void {
+    if (this.#lastList?.equals(content)) return
+    this.#lastList = content
     const { names = [] } = decode('Names', content)
     this.#inbox.takeList(names)
     this.names = names.filter((name) => this.#inbox.listed?.has(foldCase(name)))
   }
 
   async #pass(life: Cancellation): Promise<void> {
-    if (isDialer(this.#peering)) await this.#followRoute()
     if (!this.#inbox.listed) return
     const { registry, tools } = this.#links.ports
     const batch = new ImportBatch(registry, this.#peering)
@@ -135,19 +133,8 @@ export class Importer {
     if (life.cancelled) return
     await batch.flush()
     for (const [name, reason] of batch.refused) this.#noteUnfit(name, `its changes are refused: ${reason}`)
-    this.isApplied = true
-  }
-
-  /** A dialer trusts the newest roots and tries the newest addresses, so that the link survives their rotation. */
-  async #followRoute(): Promise<void> {
-    const pending = this.#pending
-    this.#pending = {}
-    const roots = pending.roots && decode('TrustBundle', pending.roots).roots
-    const addresses = pending.addresses && decode('Names', pending.addresses).names
-    if (roots && areRoots(roots)) this.#route = { ...this.#route, roots }
-    if (addresses?.length && areAddresses(addresses)) this.#route = { ...this.#route, addresses }
-    const stored = this.#links.get(this.#peering.name)
-    if (stored && !sameContent(stored, { ...stored, ...this.#route })) await this.#change(this.#route)
+    // The rows of a service that the peer lists but withholds are as stale as without a stream.
+    this.isApplied ||= this.missing === undefined
   }
 
   /** Makes every service due that has rows, is listed or is awaited. */
@@ -160,7 +147,9 @@ export class Importer {
     if (this.#links.get(peer)?.isListAwaited) {
       await sweepImports(registry, peer, life)
       if (life.cancelled) return
-      await this.#change({ isListAwaited: false, awaited: [...(this.#inbox.listed ?? [])] })
+      const patch = { isListAwaited: false, awaited: [...(this.#inbox.listed ?? [])] }
+      if (!(await this.#links.changeForLink(this.#peering, patch)))
+        throw new PeerError('ended', 'the peering has changed')
     }
     await this.#workload.run(this.#markStoredServices())
     for (const name of [...(this.#inbox.listed ?? []), ...(this.#links.get(peer)?.awaited ?? [])])
@@ -237,12 +226,5 @@ export class Importer {
 
   #noteProblem(name: string, problem: string): void {
     this.problems.set(name, `import of ${excerpt(name, 64)}: ${problem}`)
-  }
-
-  /** The secrets identify this stream's peer. After a deletion there or a new token, nothing of it may be written. */
-  async #change(patch: PeeringPatch): Promise<void> {
-    const { streamSecret, activeHash } = this.#peering
-    if (!(await this.#links.change(this.#peering, patch, { streamSecret, activeHash })))
-      throw new PeerError('ended', 'the peering has changed')
   }
 }

@@ -13,6 +13,8 @@ export class Link {
   session: Session | undefined
   /** The peer has said that it has deleted its half. */
   isTerminated = false
+  /** See `Peering`. Undefined until a stream has proven the secret. */
+  pairedNamespace: string | undefined
   /** Why there is no stream, with the remedy. */
   lastError: string | undefined
   lastHeartbeatMs: number | undefined

@@ -12,6 +12,7 @@ import { atPeer, importTable } from '../state/imports.ts'
 import {
   hasImports,
   isDialer,
+  isSameLink,
   peeringTable,
   type Expected,
   type Peering,
@@ -66,9 +67,7 @@ export class Links {
   /** Like `linkOf`, but opens the link if there is none yet for these secrets. */
   openLink(peering: Peering): Link | undefined {
     const known = this.#byId.get(peering.id)
-    const { streamSecret, activeHash } = known?.peering ?? {}
-    if (!this.#repeat || (streamSecret === peering.streamSecret && activeHash === peering.activeHash))
-      return known
+    if (!this.#repeat || isSameLink(peering, known?.peering)) return known
     known?.close({ isDeleted: false })
     const link = new Link(peering, this.#repeat, () => this.wake())
     this.#byId.set(peering.id, link)
@@ -82,6 +81,12 @@ export class Links {
     const command = { type: 'change-peering', verb: 'update', name, id, patch, expected } as const
     const { result } = await this.ports.registry.write(command)
     return 'done' in result && result.done
+  }
+
+  /** For what a peer has sent. After its deletion or a new token, nothing of that may be stored. */
+  changeForLink(peering: Peering, patch: PeeringPatch): Promise<boolean> {
+    const { streamSecret, activeHash } = peering
+    return this.change(peering, patch, { streamSecret, activeHash })
   }
 
   lead(repeat: Repeat): Stop {
@@ -143,10 +148,10 @@ export class Links {
   #statusOf(peering: Peering, link: Link): PeeringPatch {
     const { registry, namespaces } = this.ports
     const status = nextStatus(peering, link.session?.view, registry.nowMs())
-    const isPairUnknown = status.state === 'ACTIVE' && peering.state !== 'ACTIVE'
+    if (status.state === 'ACTIVE') link.pairedNamespace ??= pairedNamespaceOf(namespaces, peering)
     return {
       ...status,
-      ...(isPairUnknown && { pairedNamespace: pairedNamespaceOf(namespaces, peering) }),
+      pairedNamespace: link.pairedNamespace ?? peering.pairedNamespace,
       emptyNames: this.#emptyNames(peering, link),
     }
   }

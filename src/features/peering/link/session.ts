@@ -4,7 +4,6 @@
  */
 import { Cancellation } from '../../../base/cancellation.ts'
 import { pause } from '../../../base/pause.ts'
-import { TimeSlice } from '../../../base/steps.ts'
 import type { Frame } from '../../../gen/peering/Frame.ts'
 import type { Repeat } from '../../../server/leader/task-loop.ts'
 import type { StreamView } from '../core/status.ts'
@@ -16,6 +15,8 @@ import { Exporter } from './exporter.ts'
 import { Importer } from './importer.ts'
 import type { Link } from './link.ts'
 import type { Links } from './links.ts'
+import { RouteFollower } from './route-follower.ts'
+import { Workload } from './workload.ts'
 
 const heartbeatMs = 15_000
 const silenceMs = 40_000
@@ -36,6 +37,8 @@ export class Session {
   readonly importer: Importer
   readonly exporter: Exporter
   readonly #parts: SessionParts
+  /** Only for a dialer. */
+  readonly #route: RouteFollower | undefined
   readonly #subscriptions: readonly string[]
   readonly #life = new Cancellation()
   readonly #ended = Promise.withResolvers<PeerError>()
@@ -48,6 +51,7 @@ export class Session {
     const { service, list, roots, addresses } = resourceTypes
     this.#parts = parts
     this.#subscriptions = isDialer(peering) ? [service, list, roots, addresses] : [service, list]
+    this.#route = isDialer(peering) ? new RouteFollower(links, peering) : undefined
     this.#lastBytesAtMs = this.#nowMs()
     this.importer = new Importer({ links, peering, fail: (error) => this.end(error) })
     this.exporter = new Exporter({
@@ -74,6 +78,7 @@ export class Session {
     for (const type of this.#subscriptions) this.#send({ request: { peerId: peering.peerId, type } })
     this.#life.onCancel(repeat(this.importer.task()))
     this.#life.onCancel(repeat(this.exporter.task()))
+    if (this.#route) this.#life.onCancel(repeat(this.#route.task()))
     void this.#sendHeartbeats()
     void this.#endWhenSilent()
     this.#read().catch((error: unknown) => this.end(asPeerError(error)))
@@ -95,13 +100,13 @@ export class Session {
   }
 
   async #read(): Promise<void> {
-    // A peer that floods us fills only its own window, and then waits.
-    const slice = new TimeSlice()
+    const workload = new Workload(this.#parts.links.ports.tools.clock)
     for (;;) {
       const message = await this.#parts.channel.receive(messageBytesMax)
-      if (slice.isUsedUp) await slice.renew()
       // A stream closes only when its last bytes are read.
-      if (!this.#life.cancelled) this.#take(decode('Frame', message))
+      if (!this.#life.cancelled) workload.charge(() => this.#take(decode('Frame', message)))
+      // A peer that floods us fills only its own window meanwhile, and then waits.
+      await workload.rest(this.#life)
     }
   }
 
@@ -120,7 +125,9 @@ export class Session {
     const { type = '', id = '', nonce = '', content } = resource ?? {}
     if (!this.#subscriptions.includes(type)) return
     link.lastReceiveMs = links.ports.registry.nowMs()
-    this.importer.take(type, id, (content?.value as Buffer | undefined) ?? Buffer.alloc(0))
+    const value = (content?.value as Buffer | undefined) ?? Buffer.alloc(0)
+    if (type === resourceTypes.service || type === resourceTypes.list) this.importer.take(type, id, value)
+    else this.#route?.take(type, value)
     // Without a nonce, this would be a second subscription.
     if (nonce !== '' && nonce.length <= nonceLengthMax)
       this.#send({ request: { peerId: peering.peerId, type, nonce } })

@@ -22,6 +22,13 @@ export class Workload {
     return runSteps(this.#timed(steps[Symbol.iterator]()), 0)
   }
 
+  charge<T>(work: () => T): T {
+    const beganMs = this.#clock.nowMs()
+    const result = work()
+    this.#busyMs += this.#clock.nowMs() - beganMs
+    return result
+  }
+
   /** Ends a pass. Changes that arrive meanwhile are handled together by the next one. */
   async rest(life: Cancellation): Promise<void> {
     const restMs = Math.min(restMsMax, restFactor * this.#busyMs)
@@ -32,9 +39,7 @@ export class Workload {
 
   *#timed<T>(steps: Iterator<unknown, T>): Steps<T> {
     for (;;) {
-      const beganMs = this.#clock.nowMs()
-      const step = steps.next()
-      this.#busyMs += this.#clock.nowMs() - beganMs
+      const step = this.charge(() => steps.next())
       if (step.done) return step.value
       yield
     }

@@ -47,7 +47,7 @@ const valuesMax: Readonly<Record<keyof Messages, number>> = {
   Frame: 256,
   SecretRequest: 256,
   SecretReply: 256,
-  Names: 20_000,
+  Names: 10_000,
   TrustBundle: 256,
   Instance: 8_192,
 }

@@ -2,6 +2,7 @@
 import { gates } from '../../../base/format-level.ts'
 import { field, internal, record, stamps } from '../../../records/record.ts'
 import { choice, count, flag, labels, text, texts, type TypeOf } from '../../../records/types.ts'
+import type { Command } from '../../../state/commands/command.ts'
 import { table, type CommandDeclaration, type Table, type Unstamped } from '../../../state/schema/table.ts'
 import { foldCase } from '../../../state/topics.ts'
 import { entryLabel } from '../../mesh/entries/entry.ts'
@@ -41,7 +42,10 @@ const peering = record({
   /** Case-folded. */
   sharedNames: field('SharedNames', texts),
   exports: field('Exports', texts),
-  /** True until a new peering has its first list of services. Rows under its name are those of a predecessor until then. */
+  /**
+   * True until a new peering has its first list of services, and again from its termination. Rows under its name are
+   * then left over from an earlier link: readers ignore them, and the leader deletes them.
+   */
   isListAwaited: internal(flag),
   /** The case-folded services of that first list whose instances have not been stored yet. */
   awaited: internal(texts),
@@ -100,6 +104,10 @@ export const isAcceptor = ({ privateKey }: Pick<Peering, 'privateKey'>): boolean
 
 /** False after a restore on other servers, and after the peer has deleted its half. */
 export const hasSecrets = (each: Peering): boolean => isDialer(each) || isAcceptor(each)
+
+/** Whether both records lead to the same peer with the same secret. */
+export const isSameLink = (a: Peering, b: Peering | undefined): boolean =>
+  a.id === b?.id && a.streamSecret === b.streamSecret && a.activeHash === b.activeHash
 
 /** Whether readers may see the rows under the peering's name. The leader deletes other rows in the background. */
 export const hasImports = (each: Peering | undefined): each is Peering =>
@@ -172,6 +180,12 @@ function disconnected(saved: Peering, takenNames: ReadonlySet<string>, nowMs: nu
 
 const exportsEntry = { table: entryTable, key: entryLabel({ kind: 'exported-services', name: 'default' }) }
 
+const changesExportsEntry = (command: Command): boolean =>
+  (command.type === 'change-entries' || command.type === 'change-gateway-entries') &&
+  command.changes.some(
+    (change) => ('put' in change ? change.put : change.delete).kind === 'exported-services',
+  )
+
 export const peeringTable: Table<Peering, never, 'shared'> = table<Peering, never, 'shared'>({
   name: 'peering',
   record: peering,
@@ -185,6 +199,8 @@ export const peeringTable: Table<Peering, never, 'shared'> = table<Peering, neve
   keepsNamespace: true,
   // A running peer must neither lose an export that is newer than the backup, nor regain one that was revoked since.
   preservedInRestore: (present) => (present.some(hasSecrets) ? [exportsEntry] : []),
+  conflictsWithRestore: (command, recordCount) =>
+    command.type === 'change-peering' || (recordCount > 0 && changesExportsEntry(command)),
   afterRestore({ saved, present }, { index, time }) {
     if (saved.length + present.length === 0) return undefined
     const existing = new Set(present.map(({ name }) => name))
