@@ -46,7 +46,13 @@ test('with auto_encrypt, the root is the authority of clients, also as PEM, and 
 
 test('tools that only read find a mesh without members', async () => {
   const { api } = registryWorld()
-  const lists = ['health/connect/web', 'health/ingress/web', 'catalog/connect/web', 'exported-services']
+  const lists = [
+    'health/connect/web',
+    'health/ingress/web',
+    'catalog/connect/web',
+    'peerings',
+    'exported-services',
+  ]
   for (const path of [...lists, 'config/service-defaults', 'connect/intentions']) {
     const { status, headers, json } = await ask(api, `GET /v1/${path}`)
     expect({ path, status, index: headers['X-Consul-Index'], json }).toEqual({

@@ -153,8 +153,8 @@ export const mutations: Readonly<Record<string, Mutation>> = {
   },
   'unreachable-datacenter-is-nxdomain': {
     file: 'src/follow/copy.ts',
-    find: `if (error.status === 404) return 'absent'`,
-    replace: `if (error.status === 404 || error.code === 'dc.unreachable') return 'absent'`,
+    find: `if (error.status === 404 ||`,
+    replace: `if (error.status === 404 || error.code === 'dc.unreachable' ||`,
     effect: 'While another datacenter is unreachable, DNS says that its services and nodes do not exist.',
   },
   'failover-drops-slow-answer': {

@@ -31,7 +31,12 @@ import { meshGatewayHandlers } from '../../src/features/mesh/mesh-gateways/serve
 import { notificationHandlers } from '../../src/features/notifications/server.ts'
 import { webUiHandlers } from '../../src/features/web-ui/server.ts'
 import { overrideHandlers } from '../../src/features/overrides/server.ts'
+import type { ServerPorts } from '../../src/features/feature.ts'
+import * as peeringHandlers from '../../src/features/peering/api/handlers.ts'
+import type { Hub } from '../../src/features/peering/link/hub.ts'
+import { Links } from '../../src/features/peering/link/links.ts'
 import { peerReadHandlers } from '../../src/features/peering/reads/handlers.ts'
+import { peeringRoutes } from '../../src/features/peering/routes.ts'
 import { queryHandlers } from '../../src/features/queries/api.ts'
 import { seededRandom } from '../../src/base/random.ts'
 import { LocalRegistry } from './local-registry.ts'
@@ -92,6 +97,13 @@ function consumersWithoutPool(clock: ManualClock): Handlers<RegistryContext> {
   return (core) => bindFeatureRoutes(consumerRoutes, consumerHandlers, { ...core, ...parts })
 }
 
+/** The routes check permissions, and then answer as a server with `peering.enabled = false` does. */
+const peeringWithoutLinks: Handlers<RegistryContext> = (core) => {
+  const hub = { isEnabled: false, count: () => 0 } as unknown as Hub
+  const links = new Links({ registry: core.registry } as ServerPorts, hub)
+  return bindFeatureRoutes(peeringRoutes, peeringHandlers, { ...core, links, hub })
+}
+
 export interface RegistryWorld {
   readonly registry: LocalRegistry
   /** Stands still. */
@@ -128,6 +140,7 @@ export function registryWorld(
         }),
       overrideHandlers,
       peerReadHandlers(registry.namespaces),
+      peeringWithoutLinks,
       historyHandlers,
       notificationHandlers(() => undefined),
       webUiHandlers,
