@@ -159,7 +159,9 @@ afterAll(() => cluster.stop())
 const namespaced = routes.all.filter(({ namespaces }) => namespaces === 'each')
 /** HTTP callers cannot use these. They are reached through the cache, the sync and the agent's routes. */
 const betweenAgents = /internal\/(sync|cluster-services|cache|search|namespace$)/
-const usable = namespaced.filter(({ pattern }) => !betweenAgents.test(pattern))
+/** These need the shared right `peering`, or a peer. `test/features/peering/api.test.ts` has their rights. */
+const ofPeerings = /peering|imported-services|ui\/peers/
+const usable = namespaced.filter(({ pattern }) => !betweenAgents.test(pattern) && !ofPeerings.test(pattern))
 const shows = ({ text }: Answer): boolean => text.includes(mark)
 
 /** This also fills the caches, from which the other tokens must get nothing. */
