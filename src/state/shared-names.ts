@@ -11,7 +11,7 @@ import type {
 } from './reader.ts'
 import type { ServiceInstance } from './records.ts'
 import type { Tables } from './tables/tables.ts'
-import { foldCase } from './topics.ts'
+import { foldCase, sharingTopic } from './topics.ts'
 
 type State = Pick<StateReader, 'table'>
 type Instances = readonly ServiceInstance[]
@@ -53,7 +53,8 @@ export class SharedQueries {
   }
 
   peers(): Query<ReadonlyMap<string, string>> {
-    return this.#declared.peers(this.#state)
+    // The declared table also changes with each state of a link, which concerns no reader of the names.
+    return { ...this.#declared.peers(this.#state), topics: [sharingTopic] }
   }
 
   #refresh(): void {

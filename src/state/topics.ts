@@ -71,3 +71,6 @@ export function showsKeysUnder(topic: Topic, prefix: string): boolean {
 export function foldCase(name: string): string {
   return name.toLowerCase()
 }
+
+/** A name has become shared or local. It only wakes watchers, and has no index. */
+export const sharingTopic: Topic = 'shared-names'

@@ -16,7 +16,7 @@ import { Scopes } from './scopes.ts'
 import { SessionTable } from './session-table.ts'
 import { StateHash } from '../state-hash.ts'
 import type { Head } from '../snapshot/snapshot-format.ts'
-import { instancesTopic, serviceNamesTopic } from '../topics.ts'
+import { instancesTopic, serviceNamesTopic, sharingTopic } from '../topics.ts'
 import type { Watchers } from '../watchers.ts'
 
 type MetadataKey = SetMetadataCommand['key']
@@ -131,6 +131,7 @@ export class Tables implements StateWriter {
   sharingChanged(service: string, index: number): void {
     const topic = instancesTopic(service)
     this.sharingChangedAt = index
+    this.watchers.touch(sharingTopic)
     this.scopes.move(topic, index)
     if (!this.catalog.hasService(service)) this.scopes.end(topic, index)
   }
