@@ -1,8 +1,8 @@
 /** Creates, lists, changes and deletes namespaces. */
 import type { Call } from '../../api/call.ts'
 import { isForced } from '../../api/query-string.ts'
-import { read, type RegistryContext } from '../../api/reading/registry-context.ts'
-import { visibleToAll } from '../../api/reading/visibility.ts'
+import type { RegistryContext } from '../../api/reading/registry-context.ts'
+import { waitFor } from '../../api/reading/wait-for.ts'
 import { emptyReply, errorReply, jsonReply } from '../../api/replies.ts'
 import { badRequest, failure } from '../../base/failure.ts'
 import { compareText } from '../../base/order.ts'
@@ -13,7 +13,6 @@ import type { Namespaces } from '../../ports/namespaces.ts'
 import type { ApiReply } from '../../ports/request.ts'
 import { observerHeader } from '../../ports/route.ts'
 import type { Receipt } from '../../ports/stamp.ts'
-import type { Query } from '../../state/index.ts'
 import {
   hasOwnStore,
   namespaceTable,
@@ -48,16 +47,6 @@ function allRecords({ registry }: NamespaceContext): readonly NamespaceRecord[] 
 
 const recordOf = (context: NamespaceContext, name: string): NamespaceRecord | undefined =>
   allRecords(context).find((record) => record.name === name)
-
-/** Waits as any read does, and returns its headers. Usage changes without an index, so no body may be cached. */
-async function waitFor(
-  context: NamespaceContext,
-  call: Call,
-  query: Query<unknown>,
-): Promise<ApiReply['headers']> {
-  return (await read(context, call, { query, form: '', visible: visibleToAll, encode: () => undefined }))
-    .headers
-}
 
 /** Undefined if the caller may not see it. The usage counts records that a right inside it may not cover. */
 function shown(

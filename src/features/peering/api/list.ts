@@ -1,13 +1,11 @@
 /** Shows peerings, and never their secrets. */
 import type { Call } from '../../../api/call.ts'
-import { read } from '../../../api/reading/registry-context.ts'
-import { visibleToAll } from '../../../api/reading/visibility.ts'
+import { waitFor } from '../../../api/reading/wait-for.ts'
 import { jsonReply } from '../../../api/replies.ts'
 import { badRequest } from '../../../base/failure.ts'
 import { compareText } from '../../../base/order.ts'
 import { forEachInSteps } from '../../../base/steps.ts'
 import type { ApiReply } from '../../../ports/request.ts'
-import type { Query } from '../../../state/reader.ts'
 import { metadataTopic } from '../../../state/topics.ts'
 import { addressesOf } from '../core/token.ts'
 import { causeOf } from '../link/conditions.ts'
@@ -16,16 +14,6 @@ import { importTable } from '../state/imports.ts'
 import { hasImports, peeringTable, type Peering } from '../state/peerings.ts'
 import type { PeeringContext } from './context.ts'
 import { notFound } from './store.ts'
-
-/** Waits as any read does, and returns its headers. A stream's status changes without an index, so no body may be cached. */
-async function waitFor(
-  context: PeeringContext,
-  call: Call,
-  query: Query<unknown>,
-): Promise<ApiReply['headers']> {
-  return (await read(context, call, { query, form: '', visible: visibleToAll, encode: () => undefined }))
-    .headers
-}
 
 export async function listPeerings(context: PeeringContext, call: Call): Promise<ApiReply> {
   const { registry, links } = context

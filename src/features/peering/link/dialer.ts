@@ -156,8 +156,10 @@ async function runStream(links: Links, link: Link, address: string): Promise<Out
     await registry.readBarrier('default')
     const attempt = { address, clock: tools.clock, life: link.life }
     const channel = await connect({ serverName, roots, method: methods.stream }, attempt)
-    if (link.life.cancelled) channel.call.close(success)
-    if (link.life.cancelled) return { error: new Error('the link is closed'), lastedMs: 0 }
+    if (link.life.cancelled) {
+      channel.call.close(success)
+      return { error: new Error('the link is closed'), lastedMs: 0 }
+    }
     channel.send(
       encode('Frame', { open: { peerId, streamSecret, origin: { datacenter: registry.datacenter } } }),
     )
