@@ -7,6 +7,7 @@ import { SimulatedEnvoy } from '../../test/support/simulated-envoy.ts'
 import type { BenchAgent, BenchCluster } from '../clusters.ts'
 import { instanceAddress, xdsPort } from './cluster.ts'
 import { createNamespace, nextNamespace, readEverywhere } from './namespaces.ts'
+import { findImport, importer, peerOf, peerWithImporter, setShared, untilImported } from './peering.ts'
 import { ask, askJson, using } from './requests.ts'
 
 const instances = [0, 1, 2]
@@ -23,6 +24,8 @@ export class Deployment {
   readonly #name = `app-${randomUUID().slice(0, 13)}`
   readonly #namespace = nextNamespace(this.#name)
   readonly #prefix = this.#namespace ? `/ns/${this.#namespace}` : ''
+  readonly #domain = this.#namespace ? `${this.#namespace}.ns.consul` : 'consul'
+  readonly #exporter = this.#namespace ?? 'default'
   readonly #secret = randomUUID()
   readonly #cluster: BenchCluster
   /** The client agent that runs its instances. */
@@ -40,6 +43,8 @@ export class Deployment {
     if (this.#namespace === name) {
       this.#removals.push(() => ask(this.#any(), `DELETE /v1/namespace/${name}?force`))
       await createNamespace(this.#any(), name)
+      this.#removals.push(() => ask(this.#any(), `DELETE /ns/${importer}/v1/peering/${peerOf(name)}`))
+      await peerWithImporter(this.#any(), name)
     }
     this.#removals.push(() => ask(this.#any(), `DELETE ${this.#prefix}/v1/kv/${name}/?recurse`))
     this.#removals.push(() => ask(this.#any(), `DELETE /v1/acl/token/${AccessorID}`))
@@ -71,6 +76,9 @@ export class Deployment {
     await ask(this.#any(), `POST ${this.#prefix}/v1/query`, {
       body: { Name: name, Service: { Service: name } },
     })
+    this.#removals.push(() => setShared(this.#any(), this.#exporter, name, false))
+    await setShared(this.#any(), this.#exporter, name, true)
+    await using(home, () => untilImported(home, this.#exporter, name))
   }
 
   /** The steps that remove it, in their order. Each can be repeated. */
@@ -105,6 +113,11 @@ export class Deployment {
     DNS: () => this.#resolve(`${this.#name}.service`),
     'DNS, absent name': () => this.#resolve(`${randomUUID()}.service`),
     'DNS, prepared query': () => this.#resolve(`${this.#name}.query`),
+    'read from a peer': () => this.#findImport(`peer=${peerOf(this.#exporter)}`),
+    'shared name': () => this.#findImport('cached'),
+    'DNS, peer': () =>
+      this.#resolve(`${this.#name}.service`, `${importer}.ns.${peerOf(this.#exporter)}.peer.consul`),
+    'DNS, shared name': () => this.#resolve(`${this.#name}.service`, `${importer}.ns.consul`),
     lock: () => this.#lock(),
     'blocking query': () => this.#block(),
     'stream of changes': () => this.#follow(),
@@ -153,9 +166,13 @@ export class Deployment {
     return ask(this.#any(), `PUT ${this.#prefix}/v1/catalog/override`, { body })
   }
 
-  async #resolve(name: string): Promise<void> {
+  async #findImport(query: string): Promise<void> {
     const agent = this.#any()
-    const domain = this.#namespace ? `${this.#namespace}.ns.consul` : 'consul'
+    await using(agent, () => findImport(agent, this.#name, query))
+  }
+
+  async #resolve(name: string, domain = this.#domain): Promise<void> {
+    const agent = this.#any()
     const question = { name: `${name}.${domain}`, type: oneOf(['A', 'SRV'] as const), tcp: below(4) === 0 }
     await using(agent, async () => {
       const { code } = await new DnsClient(agent.host).ask(question)

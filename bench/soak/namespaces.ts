@@ -1,5 +1,6 @@
 /** Which namespace each deployment uses. */
 import type { BenchAgent } from '../clusters.ts'
+import { importer, peerWithImporter } from './peering.ts'
 import { ask } from './requests.ts'
 
 /** A policy for the tokens of services, whose identities cover only `default`. */
@@ -23,7 +24,8 @@ export async function createNamespace(agent: BenchAgent, Name: string): Promise<
 }
 
 export async function prepareNamespaces(agent: BenchAgent): Promise<true> {
-  await createNamespace(agent, permanent)
+  for (const name of [permanent, importer]) await createNamespace(agent, name)
+  for (const name of ['default', permanent]) await peerWithImporter(agent, name)
   const Rules =
     'namespace_prefix "" { service_prefix "" { policy = "read" } node_prefix "" { policy = "read" } }'
   await ask(agent, 'PUT /v1/acl/policy', { body: { Name: readEverywhere, Rules } })
