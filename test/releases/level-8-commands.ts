@@ -2,6 +2,7 @@
 import type { Parts } from '../../src/features/overrides/record.ts'
 import { serfHealth } from '../../src/state/catalog/serf-health.ts'
 import type { Command } from '../../src/state/index.ts'
+import type { PutNamespaceCommand } from '../../src/state/namespaces/table.ts'
 import { aCheck, aNode, aService } from '../state/builders.ts'
 import { nowMs, type Planned } from './level-4-commands.ts'
 
@@ -17,14 +18,14 @@ export type Step = Planned | Namespaced
 export const within = (namespace: string, plan: readonly Planned[]): readonly Step[] =>
   plan.map((planned) => ({ namespace, planned }))
 
-const put = (name: string, mustExist = false, maxBytes?: number): Command => ({
+export const put = (name: string, mustExist = false, maxBytes?: number): PutNamespaceCommand => ({
   type: 'put-namespace',
   data: { name, description: `für ${name}`, meta: { team: 'shop' }, echoesAcls: mustExist },
   maxBytes,
   mustExist,
 })
 
-const node = 'shared-host'
+export const node = 'shared-host'
 
 const instance = (status: 'passing' | 'critical'): Command => ({
   type: 'register',
@@ -37,7 +38,7 @@ const instance = (status: 'passing' | 'critical'): Command => ({
   ],
 })
 
-function override(serviceId: string, parts?: Parts): Command {
+export function override(serviceId: string, parts?: Parts): Command {
   const origin = { accessorId: 'id-1', description: 'd', reason: 'r', setAt: nowMs, expiresAt: nowMs + 1 }
   const change = parts ? { set: { parts, origin } } : { remove: ['maintenance'] as const }
   return {

@@ -27,6 +27,7 @@ import { anyLevel5Command, atLevel5, followingStory, pausedMode, statesStory } f
 import { anyLevel6Command, expiryStory, outageStory } from './level-6-commands.ts'
 import { anyLevel7Command, departureStory } from './level-7-commands.ts'
 import { creationStory, deletionStory, hiddenTagStory, within, type Step } from './level-8-commands.ts'
+import { externalNodeStory, hostAlert, peeringStory, productionStory } from './level-9-commands.ts'
 import { replay, type RecordedLog } from './replay.ts'
 
 const sample = <T>(arbitrary: fc.Arbitrary<T>, seed: number, numRuns: number): T[] =>
@@ -118,6 +119,16 @@ const plan: readonly Step[] = [
   ...deletionStory,
   ...within('dev', sample(anyCommand, 9, 100)),
   ...boundQuery(5),
+  { type: 'raise-format-level', level: 9 },
+  hostAlert,
+  ...productionStory,
+  ...externalNodeStory,
+  ...peeringStory,
+  ...within('dev', peeringStory),
+  { type: 'delete-namespace', name: 'dev', force: false },
+  // The replay restores a snapshot with these records, and then goes on.
+  ...sample(mixed(anyLevel7Command), 10, 200),
+  ...peeringStory,
 ]
 
 const stores = new Stores(newStore())
