@@ -36,7 +36,6 @@ export type ProblemCode =
   | 'not-latin1'
   | 'list-shorthand'
   | 'bad-escape'
-  | 'too-large-to-expand'
   // Likely mistakes.
   | 'conflict-marker'
   | 'not-for-spring'

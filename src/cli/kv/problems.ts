@@ -71,8 +71,6 @@ const sentences: Readonly<Record<ProblemCode, string | ((detail: string) => stri
     'Spring reads .properties as Latin-1, and would garble this UTF-8; write \\uXXXX, or use YAML',
   'list-shorthand': 'a name that ends with [] cannot be expanded; write name[0], name[1] and so on',
   'bad-escape': 'Spring rejects or misreads a backslash in this line; remove it, or write \\\\',
-  'too-large-to-expand': (sizes) =>
-    `this YAML has ${sizes}; write it as .properties, or leave it out with -exclude`,
   'conflict-marker': 'this looks like the marker of a merge conflict; resolve the conflict',
   'not-for-spring': (kind) =>
     `Spring's parser rejects ${rejectedBySpring[kind as Rejected]}, or ${skipCheck}`,

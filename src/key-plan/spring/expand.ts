@@ -33,17 +33,12 @@ export interface SpringPlace {
   readonly property: string
 }
 
-/** Parsing 6 MB of YAML took more than 18 seconds and 830 MB, before any limit on its keys could apply. */
-const yamlBytesMax = 2 ** 20
-
 /** The API returns an empty value as null. Spring takes that for absent, so the application's default would apply. */
 const emptyPlaceholder = '${proconsul.empty:}'
 const readOnlyFromFiles = /^spring\.(?:profiles\.(?:active|include|default|group)|config\.import)(?:$|[.[])/
 
 export async function expandForSpring(file: SpringFile, prefix: string): Promise<SpringKey[] | Fault> {
   const { value, format } = file
-  if (format === 'yaml' && value.length > yamlBytesMax)
-    return { code: 'too-large-to-expand', detail: `${value.length} bytes, more than ${yamlBytesMax}` }
   const decoded = decode(value)
   const isLatin1 = format === 'properties' && typeof decoded !== 'string' && decoded.code === 'not-utf8'
   const text = isLatin1 ? withLf(Array.from(value, (byte) => String.fromCharCode(byte)).join('')) : decoded

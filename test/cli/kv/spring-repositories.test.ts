@@ -72,9 +72,7 @@ test.each([
   expect(await (await keyWorld()).from(`sync ${flag}`, { 'a.yml': text })).toMatchObject(saying(1, remedy))
 })
 
-test.each(['diff', 'sync'])('%s -spring refuses large YAML without parsing it', async (command) => {
-  const files = { 'a.yml': 'never: parsed: '.repeat(70_000) }
-  expect(await (await keyWorld()).from(`${command} -spring`, files)).toMatchObject(
-    saying(1, 'a.yml: this YAML has 1050000 bytes, more than 1048576'),
-  )
+test('-spring expands a YAML file above 1 MiB', async () => {
+  const files = { 'a.yml': `# ${'x'.repeat(2 ** 20)}\na: 1` }
+  expect(await (await keyWorld()).from('sync -spring', files)).toMatchObject({ code: 0 })
 })
