@@ -10,7 +10,8 @@ interface Reply {
 /** Consul sends no error codes, nor do transactions or proxy reports. This is the only place that may match error messages. */
 const codesByText: readonly (readonly [RegExp, string])[] = [
   [/^Unknown (?:service|check) ID '/, 'catalog.unknown-id'],
-  [/^apply failed: Missing (?:node|check 'serfHealth') registration/, 'session.no-node'],
+  [/^apply failed: Missing node registration/, 'session.no-node'],
+  [/^apply failed: Missing check 'serfHealth' registration/, 'session.no-agent'],
   [/ACL not found$/, 'access.unknown-token'],
   [/Permission denied/, 'access.denied'],
   [/No cluster leader/, 'raft.no-leader'],

@@ -1,11 +1,12 @@
 /** An agent becomes a node in a namespace with the first registration or session that a caller is allowed to make there. */
 import type { LocalServices } from '../../agent/local/local-services.ts'
 import type { Clock } from '../../base/clock.ts'
+import { failure } from '../../base/failure.ts'
 import { pause } from '../../base/pause.ts'
 import { ReplyError } from '../../base/reply-error.ts'
 import { readSession } from '../../consul-json/session-body.ts'
 import type { LocalAgent } from '../../ports/local-services.ts'
-import type { ApiReply } from '../../ports/request.ts'
+import { replyOf, type ApiReply } from '../../ports/request.ts'
 import type { ClassifiedHandler, ClassifiedRequest } from '../../ports/route.ts'
 import { foldCase } from '../../state/topics.ts'
 import { refuseMesh } from '../api/rules.ts'
@@ -38,6 +39,7 @@ export function localAgentIn(locals: Pick<LocalNamespaces, 'get' | 'open'>, name
 
 interface SessionParts {
   readonly open: () => Promise<LocalServices>
+  readonly hasJoined: () => boolean
   readonly nodeName: string
   readonly clock: Clock
 }
@@ -50,13 +52,16 @@ const retryDelaysMs = [10, 50, 250, 1_000]
  * server only misses the node, it has accepted the token and created nothing, so the request can be repeated.
  */
 export async function createSession(
-  { open, nodeName, clock }: SessionParts,
+  { open, hasJoined, nodeName, clock }: SessionParts,
   next: ClassifiedHandler,
   request: ClassifiedRequest,
 ): Promise<ApiReply> {
   let reply = await next(request)
   if (!lacksNode(reply) || foldCase(readSession(request.body).node ?? nodeName) !== foldCase(nodeName))
     return reply
+  // The node exists, but this agent never wrote it. If a lock on the dev host `mysql` made it join prod, its
+  // sync would take over prod's external node of that name, and remove the database's services.
+  if (refusalOf(reply) === 'session.no-agent' && !hasJoined()) return replyOf(externalNodeError(nodeName))
   await (await open()).syncAll()
   for (const delayMs of retryDelaysMs) {
     await pause(clock, delayMs, request.cancellation)
@@ -66,5 +71,13 @@ export async function createSession(
   return reply
 }
 
+const refusalOf = (reply: ApiReply): string | undefined =>
+  reply.status === 500 ? new ReplyError(reply).code : undefined
+
 const lacksNode = (reply: ApiReply): boolean =>
-  reply.status === 500 && new ReplyError(reply).code === 'session.no-node'
+  refusalOf(reply) === 'session.no-node' || refusalOf(reply) === 'session.no-agent'
+
+function externalNodeError(nodeName: string): Error {
+  const reason = `Missing check 'serfHealth' registration: in this namespace, ${JSON.stringify(nodeName)} is an external node, not this agent; rename one of them, or deregister that node`
+  return failure('api.bad-request', { reason })
+}

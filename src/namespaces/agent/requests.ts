@@ -93,7 +93,12 @@ export class NamespaceRequests {
     const { handler } = view.content ?? (await view.opened)
     if (needsOwnNode && !isRemote())
       return createSession(
-        { open: () => locals.open(name), nodeName: config.nodeName, clock: tools.clock },
+        {
+          open: () => locals.open(name),
+          hasJoined: () => locals.get(name) !== undefined,
+          nodeName: config.nodeName,
+          clock: tools.clock,
+        },
         handler,
         request,
       )
