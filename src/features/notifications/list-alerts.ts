@@ -16,7 +16,7 @@ import type { ApiReply } from '../../ports/request.ts'
 import type { Query, StateReader } from '../../state/reader.ts'
 import { seesPeers } from './conditions.ts'
 import { openAlerts, type AlertRecords } from './open-alerts.ts'
-import { isCondition, isOfPeer, qualified, subjectKey, type Announced } from './records.ts'
+import { conditionPrefix, isCondition, isOfPeer, qualified, subjectKey, type Announced } from './records.ts'
 import { announcedTable, queueTable } from './tables.ts'
 
 const alertsMax = 1_000
@@ -51,13 +51,17 @@ export function* countAlerts(
 ): Steps<ReadonlyMap<string, number>> {
   const subjects = new Map<string, Set<string>>()
   for (const row of root.table(announcedTable).rows().all()) {
-    const { namespace = defaultNamespace } = row
+    const namespace = listedIn(row) ?? defaultNamespace
     if (!viewer || visiblePart(row, authorizerIn(viewer, namespace)))
       subjects.set(namespace, (subjects.get(namespace) ?? new Set<string>()).add(subjectKey(row)))
     yield
   }
   return new Map(Array.from(subjects, ([namespace, { size }]) => [namespace, size]))
 }
+
+/** A missing namespace answers no request, so `default` lists the alert about it. */
+const listedIn = ({ checkId, namespace }: Announced): string | undefined =>
+  checkId === `${conditionPrefix}namespace-missing` ? undefined : namespace
 
 function alertRecords(state: StateReader, namespace: string | undefined): Query<AlertRecords> {
   const [rows, messages] = [state.table(announcedTable).all(), state.table(queueTable).all()]
@@ -69,7 +73,7 @@ function alertRecords(state: StateReader, namespace: string | undefined): Query<
       return {
         index: Math.max(announced.index, queue.index),
         value: {
-          announced: announced.value.filter((row) => row.namespace === namespace),
+          announced: announced.value.filter((row) => listedIn(row) === namespace),
           queue: queue.value,
         },
       }

@@ -48,8 +48,10 @@ export class FormerDefault {
     if (left.length === 0) return []
     const names = left.slice(0, namesMax).map(({ Namespace, ID }) => `${JSON.stringify(ID)} in ${Namespace}`)
     const more = left.length > namesMax ? ` and ${left.length - namesMax} more` : ''
-    const message = `default_namespace is now ${this.#parts.locals.agentDefault}, but earlier registrations still get traffic: ${names.join(', ')}${more}; run 'proconsul services deregister -namespace=OLD -id=ID' here`
-    return [{ code: 'namespace-changed', message }]
+    const { agentDefault } = this.#parts.locals
+    const message = `default_namespace is now ${agentDefault}, but earlier registrations still get traffic: ${names.join(', ')}${more}; run 'proconsul services deregister -namespace=OLD -id=ID' here`
+    const place = agentDefault === defaultNamespace ? {} : { namespace: agentDefault }
+    return [{ code: 'namespace-changed', message, ...place }]
   }
 
   /** For the 404 to a heartbeat. Empty unless the check belongs to such a registration. */

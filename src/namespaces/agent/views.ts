@@ -48,7 +48,6 @@ export interface View<Content> {
 const reviewMs = 5_000
 /** An idle view sends no request that would reveal a deletion, so every so many reviews ask about all. */
 const fullReviewEvery = 12
-const shownNamesMax = 5
 
 export class Views<Content> {
   /** Notified when a view has opened, or was discarded. */
@@ -140,12 +139,17 @@ export class Views<Content> {
     return locals.names().some((name) => !this.#missing.has(name) && locals.get(name)?.catalogSync.isCutOff())
   }
 
+  /**
+   * One for each namespace, or the open alert of a deleted dev would mute a missing prod. A report has room for
+   * only so many alerts, so the latest comes first.
+   */
   conditions(): readonly Condition[] {
     const names = [...this.#missing].filter((name) => this.#isNeeded(name))
-    if (names.length === 0) return []
-    const more = names.length > shownNamesMax ? ` and ${names.length - shownNamesMax} more` : ''
-    const message = `this agent uses namespaces that do not exist: ${names.slice(0, shownNamesMax).join(', ')}${more}; its services there are published after 'proconsul namespace create -name=${names[0]}'; deregister those that are obsolete`
-    return [{ code: 'namespace-missing', message }]
+    return names.toReversed().map((namespace) => ({
+      code: 'namespace-missing',
+      namespace,
+      message: `this agent uses the namespace ${namespace}, which does not exist; its services there are published after 'proconsul namespace create -name=${namespace}'; deregister those that are obsolete`,
+    }))
   }
 
   get #isRunning(): boolean {

@@ -1,6 +1,8 @@
 import { expect, onTestFinished, test } from 'vitest'
+import { runSteps } from '../../../src/base/steps.ts'
 import { alertEvents } from '../../../src/features/notifications/alerts.ts'
 import { limits } from '../../../src/features/notifications/capacity.ts'
+import { countAlerts } from '../../../src/features/notifications/list-alerts.ts'
 import { overtakers, splitByBacklog } from '../../../src/features/notifications/overtaking.ts'
 import type { Message, Outgoing } from '../../../src/features/notifications/records.ts'
 import { viewOf } from '../../../src/features/notifications/view.ts'
@@ -170,6 +172,18 @@ test('a condition from an agent of 0.9.0 is reported once, and again when it rea
     world.conditions = [{ code: 'namespace-full', severity: 'action', nodes }]
     expect(await titles(world)).toEqual(['[CRITICAL] dc1: namespace-full on s1'])
   }
+})
+
+test('each missing namespace pages, and its alert is listed in default', async () => {
+  const world = await healthy({ conditions: true })
+  const parts: { namespace: string; message: string }[] = []
+  for (const namespace of ['gone', 'lost']) {
+    parts.push({ namespace, message: 'missing' })
+    const nodes = [{ node: 's1', isServer: true, message: 'missing', namespaceCount: parts.length, parts }]
+    world.conditions = [{ code: 'namespace-missing', severity: 'action', nodes }]
+    expect(await titles(world)).toEqual([`[CRITICAL] dc1/${namespace}: namespace-missing on s1`])
+  }
+  expect([...(await runSteps(countAlerts(world.state, undefined)))]).toEqual([['default', 2]])
 })
 
 test('a queue that dev has filled still takes the outage of prod', async () => {

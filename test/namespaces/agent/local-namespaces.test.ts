@@ -1,6 +1,8 @@
 import { existsSync, mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
+import { mergeConditions } from '../../../src/agent/telemetry/merge-conditions.ts'
+import { decodeReport, reportRequest } from '../../../src/ports/condition-report.ts'
 import { settle } from '../../support/settle.ts'
 import { agentWorld, newDataDir } from './world.ts'
 
@@ -53,7 +55,9 @@ test('after a change of the default, a saved registration stays, and is named', 
   await before.register('dev')
   await before.stop()
   const { formerDefault, locals } = await agentWorld('default_namespace = "prod"', { dataDir })
-  expect(formerDefault.conditions()).toMatchObject([{ message: expect.stringContaining('"web" in dev') }])
+  expect(formerDefault.conditions()).toMatchObject([
+    { namespace: 'prod', message: expect.stringContaining('"web" in dev') },
+  ])
   expect(locals.get('prod')?.services().size).toBe(0)
 })
 
@@ -63,7 +67,14 @@ test('deleted namespaces take no share of the cache', async () => {
   expect(agent.views.cacheShare()).toBe(1 / 4)
   for (const name of reviews) await agent.delete(name)
   expect(agent.views.cacheShare()).toBe(1)
-  expect(agent.views.conditions()[0]?.message).toContain('review-4 and 10 more;')
+})
+
+test('a missing prod gets its own alert, however many deleted namespaces the host still uses', async () => {
+  const reviews = Array.from({ length: 70 }, (_, n) => `review-${n}`)
+  const agent = await agentWorld([...reviews, 'prod'].map(serviceIn).join(''))
+  for (const name of [...reviews, 'prod']) await agent.delete(name)
+  const { body } = reportRequest({ id: 'id', node: 'h' }, mergeConditions(agent.views.conditions()))
+  expect(decodeReport(body)[0]?.parts?.map(({ namespace }) => namespace)).toContain('prod')
 })
 
 test('the limit on namespaces stops neither a start, a reload nor the clean-up after a wipe', async () => {
