@@ -124,6 +124,17 @@ test("a namespace's own token is invalid", async () => {
   })
 })
 
+test("a working link refuses the token of its peer's restored copy, which has the same ID", async () => {
+  const { leader, send } = world()
+  const { peerId, serverName, roots } = decodeToken(foreignToken)
+  leader.accept('prod', { privateKey: '', streamSecret: 's', state: 'ACTIVE', peerId, serverName, roots })
+  const ofCopy = altered({ CA: decodeToken(await world().token()).roots })
+  expect(await send(...establish(ofCopy, 'prod'))).toMatchObject({
+    status: 400,
+    text: expect.stringContaining('a copy of'),
+  })
+})
+
 test.each([
   ['peering { enabled = false }', 400],
   ['peering { enabled = "perhaps" other = 1 }', 400],

@@ -164,4 +164,17 @@ function requireDialable(
     throw badRequest(`this cluster accepts ${name}; generate the token here, or delete the peering first`)
   if (state === 'ACTIVE' && peerId !== token.peerId)
     throw badRequest(`${name} is connected to another peer; check the token, or delete the peering first`)
+  if (state === 'ACTIVE' && isFromCopy(token, before))
+    throw badRequest(
+      `${name} is connected, and this token is from a copy of it that was restored from a backup; check the token, or delete the peering first`,
+    )
+}
+
+/**
+ * A backup that is restored in staging has production's ID, and its token would move the link there. Only the
+ * certificate differs, because a restore drops it. Consul's tokens name its CA instead, which may change at any time.
+ */
+function isFromCopy(token: Token, { roots }: Peering): boolean {
+  const isOfProconsul = token.serverName === serverNameOf(token.peerId)
+  return isOfProconsul && !token.roots.some((root) => roots.includes(root))
 }
