@@ -9,7 +9,8 @@ import {
   statusOf,
 } from '../../../src/features/peering/protocol/peer-error.ts'
 import { fateOfPair } from '../../../src/features/peering/link/pairs.ts'
-import { hasImports } from '../../../src/features/peering/state/peerings.ts'
+import { hasImports, type Peering } from '../../../src/features/peering/state/peerings.ts'
+import { creation } from '../../namespaces/log.ts'
 import { aNode, aService } from '../../state/builders.ts'
 import { instance, instances, list, service } from './far-side.ts'
 import { Leader } from './world.ts'
@@ -169,7 +170,7 @@ test.each([
   ['its other half exists', [{ peerId: 'own' }], [], 'keep'],
   ['its other half is deleted', [], [], 'terminate'],
   ['the other namespace is deleted', undefined, [], 'delete'],
-  ['the other namespace is deleted, but it has shared names', undefined, ['a'], 'terminate'],
+  ['the other namespace is deleted, but it has shared names', undefined, ['a'], 'orphan'],
 ])('the fate of a half if %s', (_, others, sharedNames, fate) => {
   const other = new Leader()
   for (const patch of others ?? []) other.accept('east', patch)
@@ -179,4 +180,18 @@ test.each([
   }
   const own = { ...new Leader().accept().peering(), id: 'own', pairedNamespace: 'dev', sharedNames }
   expect(fateOfPair(namespaces, own)).toBe(fate)
+})
+
+test('a half that outlives the other namespace keeps its shared names, but not its exports', async () => {
+  const lists = { sharedNames: ['api'], exports: ['vault'] }
+  leader = new Leader().accept('ns-dev', { state: 'ACTIVE', pairedNamespace: 'dev', ...lists }).lead()
+  await leader.pass()
+  expect(leader.peering('ns-dev')).toMatchObject({ state: 'TERMINATED', sharedNames: ['api'], exports: [] })
+})
+
+test('a namespace that is created again before the leader looks is not the other half', () => {
+  const { registry, links } = new Leader().accept('east', { pairedNamespace: 'dev' })
+  registry.apply(creation('dev'))
+  const namespaces = { ...registry.namespaces, others: () => new Map([['dev', new Leader().registry]]) }
+  expect(fateOfPair(namespaces, links.get('east') as Peering)).toBe('delete')
 })

@@ -136,8 +136,9 @@ export class Links {
       await registry.write({ type: 'change-peering', verb: 'delete', name, id, expected: { modifyIndex } })
       return
     }
-    const isEnded = link.isTerminated || fate === 'terminate'
-    const patch = isEnded ? terminated(peering, registry.nowMs()) : this.#statusOf(peering, link)
+    const isEnded = link.isTerminated || fate !== 'keep'
+    const status = isEnded ? terminated(peering, registry.nowMs()) : this.#statusOf(peering, link)
+    const patch = fate === 'orphan' ? { ...status, exports: [] } : status
     if (sameContent(peering, { ...peering, ...patch })) return
     // The other change wakes the next pass, which decides again.
     const isStored = await this.change(peering, patch, { modifyIndex })

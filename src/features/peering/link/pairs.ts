@@ -1,6 +1,7 @@
 /** Two peered namespaces of one datacenter. Each sees the other's record, so they need no stream to learn of its end. */
 import { defaultNamespace } from '../../../base/rules/namespace.ts'
 import { statesOf, type Namespaces } from '../../../ports/namespaces.ts'
+import { hasOwnStore, namespaceTable } from '../../../state/namespaces/table.ts'
 import { isDialer, peeringTable, type Peering } from '../state/peerings.ts'
 
 /** Undefined if the namespace does not exist. */
@@ -9,7 +10,7 @@ export function peeringsIn(namespaces: Namespaces, name = defaultNamespace): rea
   return registry?.state.table(peeringTable).rows().all()
 }
 
-export function countPeerings(namespaces: Namespaces): number {
+export function countPeerings(namespaces: Pick<Namespaces, 'root' | 'others'>): number {
   const states = statesOf(namespaces.root.state, namespaces).values()
   return states.reduce((sum, state) => sum + state.table(peeringTable).rows().size, 0)
 }
@@ -27,12 +28,19 @@ export function pairedNamespaceOf(namespaces: Namespaces, own: Peering): string 
 
 /**
  * Deleting a review environment must page nobody, so its other halves go with it. A half with shared names stays,
- * because those would silently become local names again.
+ * because those would silently become local names again. Such an orphan loses its exports, or the next namespace of
+ * that name would get them with its first `services share`.
  */
-export function fateOfPair(namespaces: Namespaces, own: Peering): 'keep' | 'terminate' | 'delete' {
+export function fateOfPair(namespaces: Namespaces, own: Peering): 'keep' | 'terminate' | 'orphan' | 'delete' {
   if (own.pairedNamespace === '') return 'keep'
   const others = peeringsIn(namespaces, own.pairedNamespace)
-  if (!others) return own.sharedNames.length === 0 ? 'delete' : 'terminate'
-  const hasOtherHalf = others.some(({ id, peerId }) => id === own.peerId || peerId === own.id)
-  return hasOtherHalf ? 'keep' : 'terminate'
+  if (others?.some(({ id, peerId }) => id === own.peerId || peerId === own.id)) return 'keep'
+  if (others && !isCreatedAgain(namespaces, own)) return 'terminate'
+  return own.sharedNames.length === 0 ? 'delete' : 'orphan'
+}
+
+/** A script may delete the other namespace and create it again before the leader looks. */
+function isCreatedAgain({ root }: Namespaces, { pairedNamespace, modifyIndex }: Peering): boolean {
+  const record = root.state.table(namespaceTable).rows().get(pairedNamespace)
+  return record !== undefined && hasOwnStore(record) && record.createIndex > modifyIndex
 }

@@ -148,7 +148,7 @@ const changePeering: CommandDeclaration<ChangePeering> = {
     return rows.growth([{ id, name, ...newPeering, ...rows.get(name), ...patch }], [])
   },
   // A full registry must still record that a link has failed, and keep the secret that a token was spent for.
-  mayUseReserve: ({ patch }) => !patch?.sharedNames && !patch?.exports,
+  mayUseReserve: ({ patch }) => !patch?.sharedNames && !patch?.exports?.length,
   apply({ verb, name, id, patch, expected = {} }, state, index) {
     const rows = state.rows(peeringTable)
     const before = rows.get(name)
