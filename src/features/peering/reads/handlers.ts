@@ -14,11 +14,12 @@ import * as health from '../../../api/v1/health.ts'
 import { failure } from '../../../base/failure.ts'
 import { fairSemaphore, forEachInSteps } from '../../../base/steps.ts'
 import { serviceNodeJson } from '../../../consul-json/instance.ts'
-import { statesOf, type Namespaces } from '../../../ports/namespaces.ts'
+import type { Namespaces } from '../../../ports/namespaces.ts'
 import type { ApiReply } from '../../../ports/request.ts'
 import type { NodeWithServices, Query } from '../../../state/reader.ts'
 import type { ServiceInstance } from '../../../state/records.ts'
 import { foldCase } from '../../../state/topics.ts'
+import { countPeerings } from '../link/pairs.ts'
 import { peeringTable } from '../state/peerings.ts'
 import { allImports, importedInstances, importedNode } from './queries.ts'
 
@@ -90,6 +91,8 @@ export function peerReadHandlers(namespaces: AllNamespaces): Handlers<RegistryCo
 /**
  * An unknown peer has no services, as in Consul. But a datacenter without any peering refuses: `migrate` carries no
  * peerings, and until they are created again, an empty list would make templates overwrite their good files.
+ * Agents of Consul get the empty list even then, as in 0.9.0, or templates that name a peer would stop following
+ * their local services.
  */
 async function answerForPeer(
   context: RegistryContext,
@@ -100,22 +103,17 @@ async function answerForPeer(
   const { request } = call
   const peer = foldCase(request.scope.peer ?? '')
   const isKnown = (): boolean => registry.state.table(peeringTable).rows().get(peer) !== undefined
-  const isUnpeered = (): boolean => !isKnown() && !hasAnyPeering(namespaces)
-  if (isUnpeered()) {
+  const isRefused = (): boolean => !isKnown() && !request.peer?.isLegacy && countPeerings(namespaces) === 0
+  if (isRefused()) {
     // This server may not have applied the first peering yet.
     await registry.readBarrier(readOptions(call, context, true).mode)
-    if (isUnpeered()) throw failure('peering.none')
+    if (isRefused()) throw failure('peering.none')
   }
   const asked = { ...call, request: { ...request, scope: { ...request.scope, peer: undefined } } }
   const reply = await readFromPeer(context, asked, peer)
   // This answer also depends on the peerings of other namespaces, which the topics of its query do not cover.
   if (!isKnown()) request.lease?.end()
   // The deletion of the last peering may have ended a blocking query.
-  if (isUnpeered()) throw failure('peering.none')
+  if (isRefused()) throw failure('peering.none')
   return reply
-}
-
-function hasAnyPeering(namespaces: AllNamespaces): boolean {
-  const states = statesOf(namespaces.root.state, namespaces).values()
-  return states.some((state) => state.table(peeringTable).rows().size > 0)
 }

@@ -93,6 +93,19 @@ test('a datacenter without peerings refuses, also a query that was waiting', asy
   for (const reply of replies) expect([reply.status, codeOf(reply)]).toEqual([400, 'peering.none'])
 })
 
+test('without peerings, an agent of Consul finds no instances, and follows the first peering', async () => {
+  const { api, peers } = await world()
+  await peers.delete('east')
+  const peer = { address: '10.0.0.9', isLegacy: true }
+  const get = async (query = '') =>
+    api(routes.classify({ ...apiRequest('GET', `/v1/health/service/web?peer=west${query}`), peer }))
+  const { status, body, headers } = await get()
+  expect([status, body.toString()]).toEqual([200, '[]'])
+  const waiting = get(`&index=${headers['X-Consul-Index']}`)
+  await peers.create('west')
+  expect((await waiting).headers[stateHeader]).toBe('ACTIVE')
+})
+
 test('reads fail until the peer has sent what they ask for', async () => {
   const { get, peers } = await world()
   const statuses = (...paths: string[]) =>
