@@ -204,6 +204,26 @@ describe('the quota', () => {
     expect(leader.rows().length).toBeGreaterThan(0)
   })
 
+  test('a peer that has filled it leaves another its part, and keeps its own deployments', async () => {
+    const east = await full()
+    const west = leader.accept('west').connect({ name: 'west' })
+    await west.send(list('c'), service('c', instances('c', 10, 20)))
+    const count = (prefix: string) => leader.rows().filter((row) => row.startsWith(prefix)).length
+    expect(count('c-')).toBe(10)
+    await east.send(service('a', instances('a', 100, 20)), service('b', instances('b', 10, 1)))
+    expect([count('a-1'), count('b-'), count('c-')]).toEqual([20, 0, 10])
+  })
+
+  test('however many peers come, their parts take at most half of the quota', async () => {
+    await full()
+    for (const name of ['p2', 'p3', 'p4', 'p5', 'p6'])
+      await leader
+        .accept(name)
+        .connect({ name })
+        .send(list('c'), service('c', instances('c', 10, 20)))
+    expect(storedBytes()).toBeLessThanOrEqual(leader.quotaBytes / 2)
+  })
+
   test('an instance that outgrows it keeps its old tags, but never its old address', async () => {
     const far = await full()
     const large = { Tags: ['x'.repeat(20_000)] }

@@ -25,6 +25,38 @@ export interface Room {
   readonly reserveBytes: number
 }
 
+/** The part of a namespace's limit for imports that replacements may add. */
+const reserveShare = 1 / 8
+
+export interface Usage {
+  /** For all imports of the namespace. */
+  readonly limitBytes: number
+  readonly importedBytes: number
+  /** What other records leave of the registry's quotas. */
+  readonly freeBytes: number
+}
+
+/** The peers of a namespace draw on one limit, in the order in which they come. */
+export function commonRoom({ limitBytes, importedBytes, freeBytes }: Usage): Room {
+  return { bytes: Math.min(limitBytes - importedBytes, freeBytes), reserveBytes: limitBytes * reserveShare }
+}
+
+/**
+ * One peer that exports too much would fill that limit, and no new instance of the others would arrive. So each may
+ * always use an equal part of it, and replace its instances as if it were alone, up to twice the limit for all together.
+ */
+export function ownRoom(
+  usage: Usage,
+  { ownBytes, peers }: { readonly ownBytes: number; readonly peers: number },
+): Room {
+  const { limitBytes, importedBytes, freeBytes } = usage
+  const spareBytes = 2 * limitBytes - importedBytes
+  const ofPart = Math.min(limitBytes / peers - ownBytes, spareBytes, freeBytes)
+  const bytes = Math.max(commonRoom(usage).bytes, ofPart)
+  const forReplacements = Math.min(limitBytes * (1 + reserveShare) - ownBytes, spareBytes)
+  return { bytes, reserveBytes: Math.max(0, forReplacements - bytes) }
+}
+
 export interface ImportPlan {
   readonly writes: readonly RowWrite[]
   /** How many instances are left out, or outdated. */

@@ -6,8 +6,9 @@ import type { Steps } from '../../../base/steps.ts'
 import { formatBytes } from '../../../base/syntax/bytes.ts'
 import type { LeaderTask } from '../../../server/leader/task-loop.ts'
 import { foldCase } from '../../../state/topics.ts'
+import { recordBytes } from '../../../state/usage/footprint.ts'
 import { diffService, type KnownInstances, type ServiceDiff } from '../core/import-diff.ts'
-import { planImport, type Room } from '../core/import-plan.ts'
+import { commonRoom, ownRoom, planImport, type ImportPlan, type Usage } from '../core/import-plan.ts'
 import type { ImportPlace } from '../core/import-row.ts'
 import { Inbox } from '../core/inbox.ts'
 import { decode, resourceTypes } from '../protocol/messages.ts'
@@ -19,9 +20,8 @@ import type { Links } from './links.ts'
 import { sweepImports } from './sweep.ts'
 import { Workload } from './workload.ts'
 
-/** The part of a namespace's quota for all of its imports, and the part of that which replacements may add. */
+/** The part of a namespace's quota for all of its imports. */
 const quotaShare = 1 / 4
-const reserveShare = 1 / 8
 /** Nothing tells when there is room again. */
 const unfitRetryMs = 5_000
 
@@ -49,6 +49,8 @@ export class Importer {
   readonly #known = new Map<string, KnownInstances>()
   readonly #unfit = new Set<string>()
   #retryAtMs = 0
+  /** What this peer's rows take, with the waiting writes. Undefined until a pass needs it. */
+  #ownBytes: number | undefined
   #lastList: Buffer | undefined
   /** `StateReader.restores` when all rows were last compared. Undefined if they must be compared again. */
   #comparedAt: number | undefined
@@ -116,6 +118,7 @@ export class Importer {
     if (!this.#inbox.listed) return
     const { registry, tools } = this.#links.ports
     const batch = new ImportBatch(registry, this.#peering)
+    this.#ownBytes = undefined
     if (this.#comparedAt !== registry.state.restores) await this.#startOver(batch, life)
     if (tools.clock.nowMs() >= this.#retryAtMs) {
       for (const name of this.#unfit) this.#inbox.due.add(name)
@@ -170,12 +173,11 @@ export class Importer {
     this.#unfit.delete(name)
     const diff = message && (await this.#diff(name, message))
     if (!diff) return false
-    const isGrowing = diff.added.length + diff.changed.length > 0
-    const room = isGrowing ? this.#room(batch) : { bytes: 0, reserveBytes: 0, limitBytes: 0 }
-    const { writes, unfit } = await this.#workload.run(planImport(diff, room))
+    const { writes, unfit } = await this.#plan(diff, batch)
     for (const write of writes) {
       if (batch.isFull && !life.cancelled) await batch.flush()
       batch.add(name, write)
+      if (this.#ownBytes !== undefined) this.#ownBytes += write.growth
     }
     if (diff.known.size > 0) this.#known.set(name, diff.known)
     else this.#known.delete(name)
@@ -183,7 +185,7 @@ export class Importer {
     if (diff.skipped > 0)
       this.#noteProblem(name, `${counted(diff.skipped, 'instance')} skipped, the first because ${diff.fault}`)
     if (unfit > 0) {
-      const limit = `imports may take ${formatBytes(room.limitBytes)}, a quarter of the quota`
+      const limit = `imports may take ${formatBytes(this.#usage(batch).limitBytes)}, a quarter of the quota`
       this.#noteUnfit(name, `no room for ${counted(unfit, 'instance')}; ${limit}`)
     }
     return true
@@ -203,18 +205,34 @@ export class Importer {
     }
   }
 
-  #room(batch: ImportBatch): Room & { readonly limitBytes: number } {
+  async #plan(diff: ServiceDiff, batch: ImportBatch): Promise<ImportPlan> {
+    const isGrowing = diff.added.length + diff.changed.length > 0
+    const room = isGrowing ? commonRoom(this.#usage(batch)) : { bytes: 0, reserveBytes: 0 }
+    const plan = await this.#workload.run(planImport(diff, room))
+    const peers = plan.unfit > 0 ? this.#links.all().length : 0
+    if (peers < 2) return plan
+    const ownBytes = (this.#ownBytes ??= batch.growth + (await this.#workload.run(this.#storedBytes())))
+    return this.#workload.run(planImport(diff, ownRoom(this.#usage(batch), { ownBytes, peers })))
+  }
+
+  *#storedBytes(): Steps<number> {
+    const rows = this.#links.ports.registry.state.table(importTable).rows()
+    let bytes = 0
+    for (const row of rows.where('peer', this.#peering.name)) yield (bytes += recordBytes(row))
+    return bytes
+  }
+
+  /** As it will be after the waiting writes. */
+  #usage(batch: ImportBatch): Usage {
     const { registry, namespaces } = this.#links.ports
     const own = namespaces.usageOf(registry.namespace ?? defaultNamespace)
     const quotas = [own, namespaces.usageOf(defaultNamespace)].flatMap((each) => each ?? [])
-    const limitBytes = (own?.limitBytes ?? 0) * quotaShare
-    const ofImports = limitBytes - registry.state.table(importTable).rows().bytes
     // Other records may have filled the registry. That must stop additions, but not replacements.
     const ofRegistry = Math.max(0, Math.min(...quotas.map((each) => each.limitBytes - each.usedBytes)))
     return {
-      bytes: Math.min(ofImports, ofRegistry) - batch.growth,
-      reserveBytes: limitBytes * reserveShare,
-      limitBytes,
+      limitBytes: (own?.limitBytes ?? 0) * quotaShare,
+      importedBytes: registry.state.table(importTable).rows().bytes + batch.growth,
+      freeBytes: ofRegistry - batch.growth,
     }
   }
 
