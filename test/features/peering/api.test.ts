@@ -6,12 +6,13 @@ import * as handlers from '../../../src/features/peering/api/handlers.ts'
 import { refusingOlderAgents } from '../../../src/features/peering/api/older-agents.ts'
 import { decodeToken } from '../../../src/features/peering/core/token.ts'
 import { peeringRoutes } from '../../../src/features/peering/routes.ts'
-import { socketHeader } from '../../../src/ports/route.ts'
+import { omissionsHeader, socketHeader } from '../../../src/ports/route.ts'
 import { aNode, aService } from '../../state/builders.ts'
 import { tokens } from '../../support/access-control.ts'
 import { apiConfig } from '../../support/api-config.ts'
 import { ask } from '../../support/api-world.ts'
 import { classified, routes } from '../../support/routes.ts'
+import { imported } from './reads/imports.ts'
 import { Leader } from './world.ts'
 
 function world({ rules, flags = [] }: { rules?: string; flags?: string[] } = {}) {
@@ -202,6 +203,29 @@ describe('rights', () => {
     expect(await statusWith(needed)).toBe(200)
     for (const missing of needed)
       expect(await statusWith(needed.filter((each) => each !== missing))).toBe(403)
+  })
+
+  test.each([
+    ['peering = "read"', ['seen']],
+    ['operator = "read"', ['seen']],
+    [manage, ['hidden', 'seen']],
+    [`peering = "read" ${mesh}`, ['hidden', 'seen']],
+  ])('with %s, a peering names the services %j', async (right, names) => {
+    const { leader, send } = world({ rules: `${right} ${rule('seen', 'read')}` })
+    const all = ['hidden', 'seen']
+    leader.accept('east', { sharedNames: all, exports: all, isListAwaited: false })
+    const rows = { put: all.map((name) => imported(name, 1)), removed: [], isReplacement: false, arrived: [] }
+    leader.registry.apply({ type: 'change-imports', name: 'east', id: leader.peering().id, ...rows })
+    const StreamStatus = { ImportedServices: names, ExportedServices: names }
+    const expected = { SharedNames: names, Exports: names, StreamStatus }
+    const headers = { [socketHeader]: '::1', [omissionsHeader]: '1' }
+    const [list, one] = [
+      await send('GET /v1/peerings', {}, headers),
+      await send('GET /v1/peering/east', {}, headers),
+    ]
+    expect([list.json, one.json]).toMatchObject([[expected], expected])
+    for (const reply of [list, one])
+      expect('X-Consul-Results-Filtered-By-Acls' in reply.headers).toBe(names.length < all.length)
   })
 
   test('establish for an existing peering needs the rights for its lists, before the token is spent', async () => {

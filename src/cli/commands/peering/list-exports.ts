@@ -20,7 +20,7 @@ export const exportedToOne = agentCommand({
   errorPrefix: 'Error reading peering',
   async run({ flags, api, cli }) {
     const isJson = wantsJson(flags)
-    const { StreamStatus } = await readPeering(api, required('name', flags.name))
+    const { StreamStatus } = await readPeering(api, required('name', flags.name), cli)
     const names = StreamStatus.ExportedServices ?? []
     if (isJson) cli.print(`${JSON.stringify(names.map((ID) => ({ ID })))}\n`)
     else cli.print(columns(names.map((name) => [name])))
@@ -72,7 +72,7 @@ function compile(expression: string | undefined): Filter {
 /** The entry also names peers that do not exist yet, and only the peerings know their own lists. */
 async function allExports({ api, cli }: Pick<Call<{}>, 'api' | 'cli'>): Promise<ExportedService[]> {
   const byEntry = await exportedByEntry(api)
-  const peerings = await listPeerings(api).catch((error: unknown): readonly Peering[] => {
+  const peerings = await listPeerings(api, cli).catch((error: unknown): readonly Peering[] => {
     // Consul's command needs only mesh:read.
     if (!byEntry || !(error instanceof CliError) || error.errorCode !== 'access.denied') throw error
     cli.printError("Warning: without peering:read, this omits what the peerings' own lists export.")

@@ -17,7 +17,7 @@ export const list = agentCommand({
   errorPrefix: 'Error listing peerings',
   async run({ flags, api, cli }) {
     const isJson = wantsJson(flags)
-    const all = (await listPeerings(api)).toSorted((a, b) => compareText(a.Name, b.Name))
+    const all = (await listPeerings(api, cli)).toSorted((a, b) => compareText(a.Name, b.Name))
     if (isJson) return cli.print(`${JSON.stringify(all)}\n`)
     if (all.length === 0) return cli.print(`There are no peering connections${inNamespace(api)}.\n`)
     cli.print(columns([['Name', 'State', 'Imported Svcs', 'Exported Svcs', 'Meta'], ...all.map(rowOf)]))
@@ -34,7 +34,7 @@ export const read = agentCommand({
   errorPrefix: 'Error reading peering',
   async run({ flags, api, cli }) {
     const isJson = wantsJson(flags)
-    const found = await readPeering(api, required('name', flags.name))
+    const found = await readPeering(api, required('name', flags.name), cli)
     const lines = isJson ? [JSON.stringify(found)] : linesOf(found).map((line) => printable(line).trimEnd())
     cli.print(`${lines.join('\n')}\n`)
   },

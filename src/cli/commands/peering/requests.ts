@@ -2,19 +2,33 @@
 import type { EstablishPeeringRequest, Peering, PeeringTokenRequest } from '../../../../sdk/src/index.ts'
 import type { AgentApi } from '../../agent-api.ts'
 import { CliError } from '../../cli-error.ts'
+import type { CliEnvironment } from '../../environment.ts'
+import { isMarkedFiltered } from '../../keys.ts'
 import { inNamespace } from '../../namespaces.ts'
 
 const peeringPath = (name: string): string => `/v1/peering/${encodeURIComponent(name)}`
 
-export const listPeerings = (api: AgentApi): Promise<readonly Peering[]> => api.get('/v1/peerings')
+const partialWarning = 'Warning: this omits the services that the token may not read.'
 
-export async function findPeering(api: AgentApi, name: string): Promise<Peering | undefined> {
-  const { status, body } = await api.send('GET', peeringPath(name), { accept: 404 })
-  return status === 404 ? undefined : api.read(body)
+/** Commands that print services pass `cli`, which is warned if some are left out. */
+export async function listPeerings(api: AgentApi, cli?: CliEnvironment): Promise<readonly Peering[]> {
+  const response = await api.send('GET', '/v1/peerings')
+  if (isMarkedFiltered(response)) cli?.printError(partialWarning)
+  return api.read(response.body)
 }
 
-export async function readPeering(api: AgentApi, name: string): Promise<Peering> {
-  const found = await findPeering(api, name)
+export async function findPeering(
+  api: AgentApi,
+  name: string,
+  cli?: CliEnvironment,
+): Promise<Peering | undefined> {
+  const response = await api.send('GET', peeringPath(name), { accept: 404 })
+  if (isMarkedFiltered(response)) cli?.printError(partialWarning)
+  return response.status === 404 ? undefined : api.read(response.body)
+}
+
+export async function readPeering(api: AgentApi, name: string, cli?: CliEnvironment): Promise<Peering> {
+  const found = await findPeering(api, name, cli)
   if (!found) throw new CliError(`No peering with name ${name} found${inNamespace(api)}.`)
   return found
 }

@@ -2,6 +2,7 @@
 import type { Call } from '../../../api/call.ts'
 import { waitFor } from '../../../api/reading/wait-for.ts'
 import { jsonReply } from '../../../api/replies.ts'
+import type { Rights } from '../../../api/rights.ts'
 import { badRequest } from '../../../base/failure.ts'
 import { compareText } from '../../../base/order.ts'
 import { forEachInSteps } from '../../../base/steps.ts'
@@ -13,14 +14,16 @@ import type { Links } from '../link/links.ts'
 import { importTable } from '../state/imports.ts'
 import { hasImports, peeringTable, type Peering } from '../state/peerings.ts'
 import type { PeeringContext } from './context.ts'
+import { seesServiceOfPeering } from './rights.ts'
 import { notFound } from './store.ts'
 
 export async function listPeerings(context: PeeringContext, call: Call): Promise<ApiReply> {
   const { registry, links } = context
   const headers = await waitFor(context, call, registry.state.table(peeringTable).all())
   const rows: object[] = []
-  await forEachInSteps(links.all(), (peering) => rows.push(peeringJson(links, peering)))
-  return jsonReply(rows, 200, headers)
+  const names = new VisibleNames(call.rights)
+  await forEachInSteps(links.all(), (peering) => rows.push(peeringJson(links, peering, names)))
+  return jsonReply(rows, 200, { ...headers, ...names.headers })
 }
 
 export async function readPeering(context: PeeringContext, call: Call): Promise<ApiReply> {
@@ -29,7 +32,28 @@ export async function readPeering(context: PeeringContext, call: Call): Promise<
   const headers = await waitFor(context, call, registry.state.table(peeringTable).get(call.rest))
   const peering = links.get(call.rest)
   if (!peering) throw notFound(call.rest)
-  return jsonReply(peeringJson(links, peering), 200, headers)
+  const names = new VisibleNames(call.rights)
+  const json = peeringJson(links, peering, names)
+  return jsonReply(json, 200, { ...headers, ...names.headers })
+}
+
+/** Leaves out the services that the caller may not see. */
+class VisibleNames {
+  /** Mark the reply once a name was left out. */
+  headers: ApiReply['headers'] = {}
+  readonly #rights: Rights
+  readonly #isSeen: (name: string) => boolean
+
+  constructor(rights: Rights) {
+    this.#rights = rights
+    this.#isSeen = seesServiceOfPeering(rights)
+  }
+
+  among(all: readonly string[]): readonly string[] {
+    const seen = all.filter(this.#isSeen)
+    if (seen.length < all.length) this.headers = this.#rights.omissionHeader
+    return seen
+  }
 }
 
 /** It never changes, so blocking queries wait for their whole time. */
@@ -49,7 +73,7 @@ export async function listImported(context: PeeringContext, call: Call): Promise
 const timeJson = (ms: number | undefined): string | null =>
   ms === undefined ? null : new Date(ms).toISOString()
 
-function peeringJson(links: Links, peering: Peering): object {
+function peeringJson(links: Links, peering: Peering, names: VisibleNames): object {
   const link = links.linkOf(peering)
   return {
     ID: peering.id,
@@ -63,11 +87,11 @@ function peeringJson(links: Links, peering: Peering): object {
       PeerServerName: peering.serverName,
       PeerServerAddresses: addressesOf(peering),
     }),
-    SharedNames: peering.sharedNames,
-    Exports: peering.exports,
+    SharedNames: names.among(peering.sharedNames),
+    Exports: names.among(peering.exports),
     StreamStatus: {
-      ImportedServices: orNull(link?.session?.importer.names ?? storedNames(links, peering)),
-      ExportedServices: orNull(links.exportsOf(peering.name).names),
+      ImportedServices: orNull(names.among(link?.session?.importer.names ?? storedNames(links, peering))),
+      ExportedServices: orNull(names.among(links.exportsOf(peering.name).names)),
       LastHeartbeat: timeJson(link?.lastHeartbeatMs),
       LastReceive: timeJson(link?.lastReceiveMs),
       LastSend: timeJson(link?.lastSendMs),

@@ -1,4 +1,4 @@
-/** What changing a peering needs beyond `peering:write`. */
+/** What changing a peering needs beyond `peering:write`, and seeing its services beyond `peering:read`. */
 import type { Rights } from '../../../api/rights.ts'
 import type { StateReader } from '../../../state/reader.ts'
 import type { Peering } from '../state/peerings.ts'
@@ -24,4 +24,14 @@ export function requireExporting(rights: Rights, state: StateReader, names: Iter
 export function requireReconnecting(rights: Rights, state: StateReader, peering: Peering): void {
   requireSharing(rights, peering.sharedNames)
   requireExporting(rights, state, peering.exports)
+}
+
+/**
+ * `peering:read` applies in all namespaces and comes with `operator:read`, so alone it must not list another team's
+ * services. Whoever may change peerings or exports sees all of them: a command that wrote back a shortened list would
+ * remove the hidden names, and one that prints what will be exported would understate it.
+ */
+export function seesServiceOfPeering(rights: Rights): (name: string) => boolean {
+  const mayChange = rights.allows('peering', 'write') || rights.allows('mesh', 'write')
+  return (name) => mayChange || name === '*' || rights.allows('service', 'read', name)
 }
