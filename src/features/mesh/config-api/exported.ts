@@ -38,7 +38,8 @@ function exportedQuery(state: StateReader): Query<readonly Exported[]> {
       const { index, value } = entry.run()
       const listed = Map.groupBy(value?.services ?? [], ({ name }) => name)
       const all = listed.has('*') ? catalog.run() : undefined
-      const registered = all?.value.plain.filter((name) => name !== 'consul') ?? []
+      const { plain = [], inMesh = [] } = all?.value ?? {}
+      const registered = [...plain, ...inMesh].filter((name) => name !== 'consul')
       const names = new Set([...listed.keys(), ...registered].filter((name) => name !== '*'))
       const exported = [...names].toSorted().map((Service) => {
         const consumers = [Service, '*']

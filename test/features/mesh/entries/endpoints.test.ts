@@ -192,6 +192,8 @@ test('at the limit of entries, they can still be changed and replaced', () => {
 test('exported services are listed by name, with the wildcard resolved', async () => {
   const { put, send } = entryWorld()
   await send('PUT /v1/catalog/register', { Node: 'n', Address: '10.0.0.1', Service: { Service: 'api' } })
+  const native = { Service: 'native', Port: 80, Connect: { Native: true } }
+  await send('PUT /v1/catalog/register', { Node: 'n', Address: '10.0.0.1', Service: native })
   const Services = [
     { Name: 'db', Consumers: [{ Peer: 'west' }] },
     { Name: '*', Consumers: [{ Peer: 'east' }] },
@@ -200,6 +202,7 @@ test('exported services are listed by name, with the wildcard resolved', async (
   expect((await send('GET /v1/exported-services')).json).toEqual([
     { Service: 'api', Consumers: { Peers: ['east'] } },
     { Service: 'db', Consumers: { Peers: ['east', 'west'] } },
+    { Service: 'native', Consumers: { Peers: ['east'] } },
   ])
 })
 
