@@ -1,10 +1,18 @@
 /** What all reads do about `?peer`, and about answers that come from a peering. */
 import { badRequest, failure, type RegistryError } from '../../base/failure.ts'
+import type { RouteFacts } from '../../ports/route.ts'
 import type { Query } from '../../state/reader.ts'
 import type { ServiceInstance } from '../../state/records.ts'
 
 /** The state of the peering that an answer comes from. Under a plain name, it shows that the name is shared. */
 export const peerStateHeader = 'X-Proconsul-Peer-State'
+
+/**
+ * Clients send their options everywhere, such as with the results of their own checks. A route about this agent or the
+ * whole cluster cannot be taken for one about a peer.
+ */
+export const ignoresPeer = ({ namespaces, answeredBy }: RouteFacts): boolean =>
+  namespaces === 'shared' || answeredBy === 'this-agent'
 
 /** A route that ignored `?peer` would give the caller a local namesake, or write to one. */
 export const peerRefusal = (): RegistryError =>

@@ -170,19 +170,19 @@ test('threads may keep the answers of a known peer only', async () => {
   expect([await leased('east'), await leased('none')]).toEqual([['cover'], ['cover', 'end']])
 })
 
-test('every other route refuses ?peer before its handler runs, unless it concerns the whole agent or cluster', async () => {
+test('every other route refuses ?peer before its handler runs, unless it concerns this agent or the whole cluster', async () => {
   const { api: server, registry } = await world()
   const applied = registry.state.applied
   // This world has no handlers for the routes of an agent, nor for some features.
   const bound = routes.all.map((route) => [route, () => jsonReply('reached')] as const)
   const anyAgent = dispatcher(bound, { routes, log: silentLogger })
   const answered: string[] = []
-  for (const { method, pattern, needsAccessControl, namespaces } of routes.all) {
+  for (const { method, pattern, needsAccessControl, namespaces, answeredBy } of routes.all) {
     const line = `${method} ${pattern}${pattern.endsWith('/') ? 'x' : ''}?peer=east`
-    const status = namespaces === 'shared' ? 200 : 400
+    const isIgnored = namespaces === 'shared' || answeredBy === 'this-agent'
+    const status = isIgnored ? 200 : 400
     expect([line, (await ask(anyAgent, line)).status]).toEqual([line, needsAccessControl ? 401 : status])
-    if (namespaces !== 'shared' && (await ask(server, line, { body: '{}' })).status < 400)
-      answered.push(pattern)
+    if (!isIgnored && (await ask(server, line, { body: '{}' })).status < 400) answered.push(pattern)
   }
   expect(answered).toEqual([
     '/v1/health/service/',
