@@ -264,6 +264,16 @@ async function expectNamespace(name: string): Promise<void> {
   })
 }
 
+/** The statuses of two writes whose records a server below format level 9 could not read. */
+async function tryLevel9(Name: string): Promise<number[]> {
+  const send = async (method: string, target: string, body: object): Promise<number> =>
+    (await client.api.request(method, target, { body: JSON.stringify(body) })).status
+  return [
+    await send('PUT', '/v1/namespace', { Name, Production: true }),
+    await send('POST', '/v1/peering/token', { PeerName: Name }),
+  ]
+}
+
 async function backupOfNewestLevel(): Promise<Buffer> {
   const newer = new AgentProcess(cluster.host(20), 'newer', ['-dev'])
   try {
@@ -311,6 +321,7 @@ test('a server is upgraded and goes back, then all agents are upgraded and the l
   await lead(last)
   await useFeatures(first, 'under-old')
   await useNamespace('under-old')
+  const olderBackup = await save(last)
   await replace(second, proconsul)
   await expectLevel(lastReleaseLevel)
   await replace(last, proconsul)
@@ -319,6 +330,12 @@ test('a server is upgraded and goes back, then all agents are upgraded and the l
   await replaceClient(proconsul)
   await Promise.all([expectFeatures('under-new'), expectLevel5('under-new'), expectFeatures('under-old')])
   await Promise.all(['under-new', 'under-old'].map(expectNamespace))
+
+  await restore(0, byRequest(client, olderBackup))
+  await expectLevel(newestLevel)
+  await Promise.all(['under-new', 'under-old'].map(expectNamespace))
+  expect(await tryLevel9('risen')).toEqual([200, 200])
+  await expectAgreement()
 })
 
 test(
@@ -350,9 +367,12 @@ test(
     }
     for (const server of others) await replace(server, proconsul)
     await expectAllWith(proconsul)
+    await useNamespace('held')
+    expect(await tryLevel9('refused')).toEqual([500, 500])
     writers.start()
     for (const server of cluster.servers) await replace(server, old)
     await expectAllWith(old)
+    await expectNamespace('held')
   },
 )
 
