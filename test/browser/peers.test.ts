@@ -51,6 +51,16 @@ test('the tab appears with the first peering', async () => {
   await page.getByText(markup).waitFor()
 })
 
+test('many tags of an imported instance are summarized, and their labels have the full text', async () => {
+  const rules = Array.from({ length: 40 }, (_, at) => `traefik.http.routers.mail-${at}.rule=Host(\`mail\`)`)
+  await register(there, { Service: 'mail', Port: 25, Tags: rules })
+  await open('peers/prod/mail')
+  const labels = page.locator('.imported-instance .tags > span')
+  await labels.filter({ hasText: 'traefik' }).first().waitFor()
+  expect(await labels.count()).toBe(1)
+  expect(await labels.getAttribute('title')).toBe(rules.join('\n'))
+})
+
 test('a shared name replaces its local instances, and offers no action', async () => {
   await here.put('/v1/peering/prod', { SharedNames: ['mail'] })
   await register(here, { Service: 'mail', Port: 2525 })

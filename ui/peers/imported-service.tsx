@@ -2,7 +2,7 @@
 import type { ComponentChildren } from 'preact'
 import type { Instance, SharedName } from '../api.d.ts'
 import { addressOf } from '../catalog/instances.tsx'
-import { TagList } from '../catalog/tags.tsx'
+import { ShortTagList } from '../catalog/tags.tsx'
 import { useOptional } from '../data/live.ts'
 import { request } from '../data/request.ts'
 import { link, links } from '../history/names.tsx'
@@ -112,7 +112,7 @@ function ImportedInstance({
           <small>{sentence('instanceOnNode', { id: service.ID, node: node.Node })}</small>
         </span>
         <span class="about always">
-          <TagList tags={service.Tags} />
+          <ShortTagList tags={service.Tags} />
         </span>
         <span class={`past word ${isDoubtful || checks.length === 0 ? 'unknown' : toneOf(state)}`}>
           {word}
