@@ -1,5 +1,7 @@
 /** The routes that manage peerings: their refusals, rights and limits. */
-import { describe, expect, test } from 'vitest'
+import { once } from 'node:events'
+import { createServer, type AddressInfo } from 'node:net'
+import { afterAll, describe, expect, test } from 'vitest'
 import { createRegistryApi } from '../../../src/api/registry-api.ts'
 import { bindFeatureRoutes } from '../../../src/api/routing/route.ts'
 import * as handlers from '../../../src/features/peering/api/handlers.ts'
@@ -14,6 +16,21 @@ import { ask } from '../../support/api-world.ts'
 import { classified, routes } from '../../support/routes.ts'
 import { imported } from './reads/imports.ts'
 import { Leader } from './world.ts'
+
+/** Tokens lead here. If a refusal were missing, `establish` would otherwise dial whatever has port 8303. */
+const peerPort = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1')
+await once(peerPort, 'listening')
+afterAll(() => void peerPort.close())
+const ServerExternalAddresses = [`127.0.0.1:${(peerPort.address() as AddressInfo).port}`]
+
+/** The clock stands still, so a request that dials would never end. */
+function withoutDialing<Reply>(reply: Promise<Reply>): Promise<Reply> {
+  return new Promise((resolve, reject) => {
+    const fail = (): void => reject(new Error('the request has dialed the peer'))
+    peerPort.once('connection', fail)
+    reply.finally(() => peerPort.off('connection', fail)).then(resolve, reject)
+  })
+}
 
 function world({ rules, flags = [] }: { rules?: string; flags?: string[] } = {}) {
   const leader = new Leader(...flags)
@@ -36,9 +53,11 @@ function world({ rules, flags = [] }: { rules?: string; flags?: string[] } = {})
     line: string,
     body: object = {},
     headers: Record<string, string> = { [socketHeader]: '::1' },
-  ) => ask(api, line, { body, headers })
-  const token = async (PeerName = 'east') =>
-    ((await send('POST /v1/peering/token', { PeerName })).json as { PeeringToken: string }).PeeringToken
+  ) => withoutDialing(ask(api, line, { body, headers }))
+  const token = async (PeerName = 'east') => {
+    const { json } = await send('POST /v1/peering/token', { PeerName, ServerExternalAddresses })
+    return (json as { PeeringToken: string }).PeeringToken
+  }
   const register = (name: string) =>
     registry.apply({
       type: 'register',
@@ -89,7 +108,7 @@ test.each<readonly [string, object, number, string]>([
   [...establish(altered({ CA: null })), 500, 'no CA'],
   [...establish(altered({ CA: ['x'] })), 500, 'not a certificate'],
   [...establish(altered({ ServerName: 'a/b' })), 500, 'not a host name'],
-  [...establish(altered({ ServerAddresses: [] })), 500, 'HOST:PORT'],
+  [...establish(altered({ ServerAddresses: [], ManualServerAddresses: [] })), 500, 'HOST:PORT'],
   [...establish(foreignToken, 'east'), 400, 'this cluster accepts east'],
   [...establish(foreignToken, 'dialed'), 400, 'connected to another peer'],
   ['PUT /v1/peering/none', {}, 404, 'not found'],
