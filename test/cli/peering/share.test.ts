@@ -100,6 +100,15 @@ test.each([
   expect(fake.writes.slice(0, 2)).toEqual(['POST dev peering/token', 'POST default peering/establish'])
 })
 
+test.each([
+  ['default/ns-dev', ['vault']],
+  ['dev/ns-default', []],
+])('%s is revived without what it exported to a half that is gone', async (half, exports) => {
+  const fake = await world({ [half]: { State: 'TERMINATED', Exports: ['db'] } })
+  expect(await fake.run(share)).toMatchObject({ code: 0, stdout: expect.stringContaining('Withdrew') })
+  expect(fake.peerings.get(half)?.Exports).toEqual(exports)
+})
+
 test('if both sides have an unused token, the source keeps its role', async () => {
   const fake = await world({ 'default/ns-dev': { State: 'PENDING' }, 'dev/ns-default': { State: 'PENDING' } })
   expect([(await fake.run(share)).code, ...fake.writes]).toEqual([

@@ -51,6 +51,8 @@ async function startSharing(cli: CliEnvironment, pair: Pair, service: string): P
   const { source, target } = pair
   await expectFreeName(target, service)
   const needsLink = !isConnected(pair)
+  await withdrawLeftovers(cli, source, target)
+  await withdrawLeftovers(cli, target, source)
   if (needsLink) await connect(pair)
   await addToList(source.api, source.peer, 'Exports', service)
   await addToList(target.api, target.peer, 'SharedNames', service)
@@ -58,6 +60,19 @@ async function startSharing(cli: CliEnvironment, pair: Pair, service: string): P
   await warnOfOlderAgents(source.api, cli)
   await untilResolved(pair, service)
   cli.print(`${service} of ${source.namespace} now resolves in ${target.namespace}\n`)
+}
+
+/**
+ * A half keeps its exports when the other half is deleted. If the other namespace was then deleted too and created
+ * again, sharing one service would give its new owner everything that the former one had.
+ */
+async function withdrawLeftovers(cli: CliEnvironment, half: Half, other: Half): Promise<void> {
+  const { namespace, api, peer, found } = half
+  if (found?.State !== 'TERMINATED' || other.found) return
+  for (const name of found.Exports ?? []) {
+    await removeFromList(api, peer, 'Exports', name)
+    cli.print(`Withdrew the export of ${name} in ${namespace}, because ${peer} has lost its other half\n`)
+  }
 }
 
 /** The servers would refuse the name too, but only in the last step, with the service already exported. */
