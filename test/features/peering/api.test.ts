@@ -144,6 +144,18 @@ test("a namespace's own token is invalid", async () => {
   })
 })
 
+test.each([
+  ['a renewal', 'ACTIVE', false, {}],
+  ['a rebuilt peer, once the link is down', 'FAILING', true, {}],
+  ['Consul, after a change of its CA', 'ACTIVE', true, { ServerName: 'server.dc1.peering.id.consul' }],
+] as const)('establish dials for the token of %s', async (_, state, hasNewRoots, fields) => {
+  const { leader, send } = world()
+  const { peerId } = decodeToken(foreignToken)
+  const { roots } = decodeToken(hasNewRoots ? await world().token() : foreignToken)
+  leader.accept('prod', { privateKey: '', streamSecret: 's', state, peerId, roots })
+  await expect(send(...establish(altered(fields), 'prod'))).rejects.toThrow('has dialed')
+})
+
 test("a working link refuses the token of its peer's restored copy, which has the same ID", async () => {
   const { leader, send } = world()
   const { peerId, serverName, roots } = decodeToken(foreignToken)

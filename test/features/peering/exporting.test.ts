@@ -182,6 +182,7 @@ test("the entry adds to a peering's own list, but only where it applies", () => 
     ['both', 'east'],
     ['entry', 'east'],
     ['other', 'west'],
+    ['longer', 'east-2'],
   ].map(([Name, Peer]) => ({ Name, Consumers: [{ Peer }] }))
   const put = configEntry.fromJson({ Kind: 'exported-services', Name: 'default', Services })
   leader.registry.apply({ type: 'change-entries', changes: [{ put }], countMax: 10 } as Command)

@@ -189,6 +189,14 @@ test('a half that outlives the other namespace keeps its shared names, but not i
   expect(leader.peering('ns-dev')).toMatchObject({ state: 'TERMINATED', sharedNames: ['api'], exports: [] })
 })
 
+test('a half stays, as terminated, if only its other half is deleted', () => {
+  const own = new Leader()
+  own.registry.apply(creation('dev'))
+  own.accept('east', { pairedNamespace: 'dev' })
+  const namespaces = { ...own.registry.namespaces, others: () => new Map([['dev', new Leader().registry]]) }
+  expect(fateOfPair(namespaces, own.peering())).toBe('terminate')
+})
+
 test('a namespace that is created again before the leader looks is not the other half', () => {
   const { registry, links } = new Leader().accept('east', { pairedNamespace: 'dev' })
   registry.apply(creation('dev'))

@@ -24,3 +24,13 @@ test.each([
   clock.advance(10)
   expect([(await reply).status, hasSynced]).toEqual([status, status === 200])
 })
+
+test("a session for another node does not add the agent's", async () => {
+  const open = () => Promise.reject(new Error('the agent has joined'))
+  const reply = await createSession(
+    { open, hasJoined: () => false, nodeName: 'mysql', clock: new ManualClock() },
+    async () => textReply(500, `apply failed: ${noNode}`),
+    { ...requestOf('PUT /ns/prod/v1/session/create'), body: Buffer.from('{"Node": "other"}') },
+  )
+  expect(reply.status).toBe(500)
+})

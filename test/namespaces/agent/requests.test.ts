@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { textReply } from '../../../src/api/replies.ts'
 import { agentWorld, EmptyServer } from './world.ts'
 
 const inDev = 'service { name = "web", namespace = "dev", check { ttl = "1m" } }'
@@ -91,4 +92,11 @@ test('an unknown name allocates nothing, and is logged once a minute', async () 
     0,
     [{ namespace: 'typo' }, { namespace: 'typo' }],
   ])
+})
+
+test("a session does not make the agent join where an external node has the agent's name", async () => {
+  const reply = textReply(500, "apply failed: Missing check 'serfHealth' registration")
+  const agent = await agentWorld(inDev, { reply })
+  expect(await agent.outcome('PUT /ns/prod/v1/session/create')).toBe('api.bad-request')
+  expect(agent.locals.names()).toEqual(['dev'])
 })

@@ -20,7 +20,7 @@ import { Refusals } from '../../../src/namespaces/agent/refusals.ts'
 import { NamespaceRequests } from '../../../src/namespaces/agent/requests.ts'
 import { Views } from '../../../src/namespaces/agent/views.ts'
 import { withNamespaceHeader } from '../../../src/namespaces/api/rules.ts'
-import { replyOf } from '../../../src/ports/request.ts'
+import { replyOf, type ApiReply } from '../../../src/ports/request.ts'
 import { configOf } from '../../features/docker/world.ts'
 import { aService } from '../../state/builders.ts'
 import { ManualClock } from '../../support/manual-clock.ts'
@@ -54,7 +54,7 @@ export class EmptyServer {
 
 export async function agentWorld(
   hcl = '',
-  { dataDir, server }: { dataDir?: string; server?: EmptyServer } = {},
+  { dataDir, server, reply }: { dataDir?: string; server?: EmptyServer; reply?: ApiReply } = {},
 ) {
   const config = { ...configOf(hcl), dataDir, server: server !== undefined, coordinates: false }
   const [clock, shutdown, warnings] = [new ManualClock(), new Shutdown(), [] as unknown[]]
@@ -101,7 +101,7 @@ export async function agentWorld(
   await formerDefault.load()
   const open = async ({ namespace }: { namespace: string }) => {
     const answer = server?.others().has(namespace) === false ? `${namespace} without its store` : namespace
-    return { handler: async () => jsonReply(answer) }
+    return { handler: async () => reply ?? jsonReply(answer) }
   }
   const views = new Views<Awaited<ReturnType<typeof open>>>({
     config,
