@@ -39,6 +39,7 @@ export function localAgentIn(locals: Pick<LocalNamespaces, 'get' | 'open'>, name
 
 interface SessionParts {
   readonly open: () => Promise<LocalServices>
+  /** Whether this agent already syncs its node in the namespace. */
   readonly hasJoined: () => boolean
   readonly nodeName: string
   readonly clock: Clock

@@ -205,6 +205,7 @@ export class Importer {
     }
   }
 
+  /** Counting this peer's bytes reads all of its rows, so that happens only if the common room is too small. */
   async #plan(diff: ServiceDiff, batch: ImportBatch): Promise<ImportPlan> {
     const isGrowing = diff.added.length + diff.changed.length > 0
     const room = isGrowing ? commonRoom(this.#usage(batch)) : { bytes: 0, reserveBytes: 0 }

@@ -26,12 +26,15 @@ export function pairedNamespaceOf(namespaces: Namespaces, own: Peering): string 
   return ''
 }
 
+/** `terminate`: only the other half is gone. `orphan` and `delete`: its whole namespace is. */
+type Fate = 'keep' | 'terminate' | 'orphan' | 'delete'
+
 /**
  * Deleting a review environment must page nobody, so its other halves go with it. A half with shared names stays,
  * because those would silently become local names again. Such an orphan loses its exports, or the next namespace of
  * that name would get them with its first `services share`.
  */
-export function fateOfPair(namespaces: Namespaces, own: Peering): 'keep' | 'terminate' | 'orphan' | 'delete' {
+export function fateOfPair(namespaces: Namespaces, own: Peering): Fate {
   if (own.pairedNamespace === '') return 'keep'
   const others = peeringsIn(namespaces, own.pairedNamespace)
   if (others?.some(({ id, peerId }) => id === own.peerId || peerId === own.id)) return 'keep'
@@ -39,7 +42,10 @@ export function fateOfPair(namespaces: Namespaces, own: Peering): 'keep' | 'term
   return own.sharedNames.length === 0 ? 'delete' : 'orphan'
 }
 
-/** A script may delete the other namespace and create it again before the leader looks. */
+/**
+ * A script may delete the other namespace and create it again before the leader looks. It is then newer than the last
+ * change of this half, which the namespace that it was paired with cannot be.
+ */
 function isCreatedAgain({ root }: Namespaces, { pairedNamespace, modifyIndex }: Peering): boolean {
   const record = root.state.table(namespaceTable).rows().get(pairedNamespace)
   return record !== undefined && hasOwnStore(record) && record.createIndex > modifyIndex
