@@ -36,6 +36,12 @@ export const mutations: Readonly<Record<string, Mutation>> = {
     replace: ``,
     effect: 'A quick rolling replacement of the servers loses the quorum.',
   },
+  'stopping-voter-trusts-silence': {
+    file: 'src/server/raft-group/orderly-stop.ts',
+    find: `if (awaited(parts, leaves, running)) answered.clear()`,
+    replace: `answered.clear()`,
+    effect: 'A short partition during a rolling replacement of the servers loses the quorum.',
+  },
   'server-yields-without-proof': {
     file: 'src/server/raft-group/agreement/cluster-check.ts',
     find: `living.some(({ cluster }) => cluster === this.#former)`,
