@@ -90,8 +90,9 @@ test("a peer's service and its node are found beside their namesakes", async () 
   expect((await send(client, 'GET /v1/health/service/db?peer=prod')).header('x-proconsul-peer-state')).toBe(
     'ACTIVE',
   )
-  for (const path of ['agent/services', 'health/checks/db', 'kv/a'])
+  for (const path of ['health/checks/db', 'kv/a'])
     expect((await send(client, `GET /v1/${path}?peer=prod&stale`)).status).toBe(400)
+  expect(await client.get('/v1/agent/services?peer=prod')).toMatchObject({ db: { Address: '10.0.0.1' } })
 })
 
 test('a shared name follows the health of the peer on every agent, and never falls back to a local instance', async () => {
