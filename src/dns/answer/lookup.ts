@@ -23,7 +23,7 @@ import { rcode, recordType } from './message.ts'
 import { encodeLabels, encodeName, isHostName, questionAt, splitName } from './name.ts'
 import { atPort, findPort, portInTag } from './named-ports.ts'
 import { isPeer } from './peer-place.ts'
-import { addressRecord, metaRecords, nsTargetAt, recordOf, soaRecord } from './records.ts'
+import { addressRecord, MetaEncoder, nsTargetAt, recordOf, soaRecord } from './records.ts'
 import { addressWeights, nodeAddress, serviceAddress, serviceRows } from './service-rows.ts'
 import { serviceTtl } from './service-ttl.ts'
 import { sortedAnswer } from './sorted-answer.ts'
@@ -72,6 +72,8 @@ const aliasesMax = 3
  * the remaining names themselves.
  */
 const behindMax = 20_000
+/** Likewise for the TXT records of the nodes behind aliases. */
+const metaBytesMax = 1024 * 1024
 const nameServersMax = 3
 /**
  * More do not fit into a message of 64 KiB: an address takes at least 16 bytes, and an SRV record with its address 48.
@@ -89,6 +91,7 @@ export class Lookup {
   #topics: Topic[] = []
   #isPending = false
   #behind = 0
+  #metaBytes = 0
   #caller: string | undefined
   #sought: QueriedName | undefined
   /** The last instance chosen from a service that does not fit into a message. */
@@ -112,6 +115,7 @@ export class Lookup {
     this.#topics = []
     this.#isPending = false
     this.#behind = 0
+    this.#metaBytes = 0
     this.#caller = caller
     this.#sought = undefined
     const labels = splitName(name)
@@ -403,15 +407,16 @@ export class Lookup {
     const labels = name.toLowerCase().replace(/\.$/, '').split('.')
     const { subject } = subjectOf(labels, this.#place)
     if (['foreign', 'reverse', 'net'].includes(subject.kind)) return undefined
-    if (asked.depth >= aliasesMax || this.#behind >= behindMax) return answerOf({})
+    const isSpent = this.#behind >= behindMax || this.#metaBytes >= metaBytesMax
+    if (asked.depth >= aliasesMax || isSpent) return answerOf({})
     const found = this.#answer({ ...asked, labels, depth: asked.depth + 1 })
     return found.oneOf[0] ?? found
   }
 
   #node(node: Node, asked: Request): Answer {
-    const { type, owner } = asked
+    const { type } = asked
     const ttl = this.#settings.nodeTtl
-    const meta = metaRecords(node.meta, { owner, ttl })
+    const meta = this.#meta(node, asked)
     if (type === recordType.txt) {
       return meta.length > 0
         ? answerOf({ lead: meta.map((record) => rowOf(record)) })
@@ -421,7 +426,6 @@ export class Lookup {
       isAddressType(type) || type === recordType.cname
         ? this.#addresses([nodeAddress(node, type)], ttl, asked)
         : undefined
-    const additional = isAddressType(type) && this.#settings.additionalMeta ? meta : []
     if (type === recordType.any) {
       const { lead = [], rows = [] } = found ?? {}
       return answerOf({
@@ -430,7 +434,18 @@ export class Lookup {
         rows: [],
       })
     }
-    return { ...(found ?? this.#nothing(asked, rcode.none)), additional }
+    return { ...(found ?? this.#nothing(asked, rcode.none)), additional: meta }
+  }
+
+  /** The TXT records of a node, if the answer has a place for them. Behind an alias, it has no additional records. */
+  #meta(node: Node, { type, owner, depth }: Request): Buffer[] {
+    const isAsked = type === recordType.txt || type === recordType.any
+    const isAdditional = depth === 0 && isAddressType(type) && this.#settings.additionalMeta
+    if (!isAsked && !isAdditional) return []
+    const encoder = new MetaEncoder()
+    const records = encoder.recordsOf(node.meta, { owner, ttl: this.#settings.nodeTtl })
+    this.#metaBytes += encoder.bytes
+    return records
   }
 
   /**

@@ -6,6 +6,9 @@ const inClass = 1
 /** Longer TTLs, of more than 68 years, cannot be encoded and are reduced (RFC 2181, 8). */
 const secondsMax = 0x7fff_ffff
 const headBytes = 10
+/** The lengths of a message and of a record's data both have 16 bits. */
+const messageBytesMax = 0xffff
+const dataBytesMax = 0xffff
 /**
  * Size of everything between the owner of an SRV record and its target, including priority, weight and port.
  */
@@ -61,21 +64,48 @@ export function soaRecord(
 }
 
 /**
- * Creates a TXT record for each metadata entry of a node: `key=value`, or only
- * the value for keys that start with `rfc1035-`.
+ * Creates the TXT records of the nodes in one message, and stops when they exceed the largest message.
+ *
+ * The catalog accepts megabytes of metadata for each node, and an SRV answer has up to 1,365 nodes. The record that
+ * crosses the limit is still created: it tells the composer that the records do not all fit.
  */
-export function metaRecords(meta: Labels | undefined, head: Head): Buffer[] {
-  return Object.entries(meta ?? {}).map(([key, value]) => {
-    const text = key.toLowerCase().startsWith('rfc1035-') ? value : `${escapeKey(key)}=${value}`
-    return recordOf(recordType.txt, textData(Buffer.from(text)), head)
-  })
+export class MetaEncoder {
+  #bytes = 0
+
+  /** How much was encoded so far. */
+  get bytes(): number {
+    return this.#bytes
+  }
+
+  /** Omits the entries that are too large for a record. */
+  recordsOf(meta: Labels | undefined, head: Head): Buffer[] {
+    const records: Buffer[] = []
+    if (!meta || this.#bytes > messageBytesMax) return records
+    for (const key of Object.keys(meta)) {
+      const data = entryData(key, meta[key] as string)
+      if (data && data.length <= dataBytesMax) records.push(recordOf(recordType.txt, data, head))
+      this.#bytes += head.owner.length + headBytes + (data?.length ?? 0)
+      if (this.#bytes > messageBytesMax) break
+    }
+    return records
+  }
+}
+
+/**
+ * Encodes `key=value`, or only the value for keys that start with `rfc1035-`. Returns undefined, without
+ * reading the text, if its length alone rules out a record.
+ */
+function entryData(key: string, value: string): Buffer | undefined {
+  const isBare = /^rfc1035-/i.test(key)
+  if (value.length + (isBare ? 0 : key.length) > dataBytesMax) return undefined
+  return textData(Buffer.from(isBare ? value : `${escapeKey(key)}=${value}`))
 }
 
 /** Quotes characters that would end the key, as required by RFC 1464. */
 function escapeKey(key: string): string {
   return key
     .replaceAll(/[`=]/g, '`$&')
-    .replaceAll(/^[ \t]+|[ \t]+$/g, (spaces) => spaces.replaceAll(/./g, '`$&'))
+    .replaceAll(/^[ \t]+|(?<![ \t])[ \t]+$/g, (spaces) => spaces.replaceAll(/./g, '`$&'))
 }
 
 function textData(text: Buffer): Buffer {

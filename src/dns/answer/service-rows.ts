@@ -7,7 +7,7 @@ import { parseIp } from '../../base/net/ip.ts'
 import { recordType } from './message.ts'
 import { encodeName, isHostName } from './name.ts'
 import { isPeer } from './peer-place.ts'
-import { addressRecord, metaRecords, srvRecord, srvTargetAt } from './records.ts'
+import { addressRecord, MetaEncoder, srvRecord, srvTargetAt } from './records.ts'
 
 export interface RowSettings {
   /** With the namespace, if names need one. */
@@ -49,14 +49,16 @@ export function serviceAddress({ node, service }: Instance, type: number): strin
 export function serviceRows(instances: readonly Instance[], settings: RowSettings): Row[] {
   const rows = new Map<string, Row>()
   const targets = new Map<string, Target>()
+  const encoder = new MetaEncoder()
   // SRV clients use equal shares if all records have weight 0.
   const isByWeight = followsWeights(instances, settings.evaluate)
   for (const instance of instances) {
     const { node, service } = instance
     const key = `${node.name} ${service.address} ${service.port}`
+    if (rows.has(key)) continue
     const name = targetName(instance, settings)
-    const target = targets.get(name) ?? targetOf(name, instance, settings)
-    if (!target || rows.has(key)) continue
+    const target = targets.get(name) ?? targetOf(name, instance, settings, encoder)
+    if (!target) continue
     targets.set(name, target)
     const { ttl, owner, question } = settings
     const weight = isByWeight ? settings.evaluate(instance).weight : 0
@@ -93,7 +95,12 @@ function targetName(instance: Instance, { datacenter, domain, qualify }: RowSett
   return isNode ? nodeName : `${ip.toString('hex')}.addr.${datacenter}.${domain}`
 }
 
-function targetOf(name: string, instance: Instance, settings: RowSettings): Target | undefined {
+function targetOf(
+  name: string,
+  instance: Instance,
+  settings: RowSettings,
+  encoder: MetaEncoder,
+): Target | undefined {
   const encoded = encodeName(name)
   const ip = parseIp(serviceAddress(instance, recordType.srv))
   if (!encoded || (!ip && !isHostName(name))) return undefined
@@ -105,7 +112,7 @@ function targetOf(name: string, instance: Instance, settings: RowSettings): Targ
   const owner = isNode ? pointerPlaceholder : encodeName(nodeName, question)
   // Under a plain name, the metadata of a peer's node would appear as that of a local node with its name.
   const hasNodeName = !instance.peer || isPeer(datacenter)
-  const meta = additionalMeta && owner && hasNodeName ? metaRecords(node.meta, { owner, ttl }) : []
+  const meta = additionalMeta && owner && hasNodeName ? encoder.recordsOf(node.meta, { owner, ttl }) : []
   const own = isNode ? [...addresses, ...meta] : addresses
   return { name: encoded, own, others: isNode ? [] : meta, message: 0 }
 }
