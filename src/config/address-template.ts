@@ -19,20 +19,25 @@ const depthMax = 32
 /** Nested loops multiply the work and the output. */
 const charactersMax = 1_000_000
 
-/** Throws an error with an explanation if the template is invalid. */
-export function fillIn(template: string, host: Host): string {
-  const all = host.addresses.map(({ on, ip, bits, mtu, flags = ['up'] }) => ({
+/** What one action, block or literal text at the top level of a template expands to. */
+export interface Expansion {
+  readonly text: string
+  /** The actions and blocks in it that should have selected something, as they were written. */
+  readonly emptyParts: readonly string[]
+}
+
+/** Sees only `addresses`. Throws an error with an explanation if the template is invalid. */
+export function expand(template: string, { addresses, defaultRoute }: Host): readonly Expansion[] {
+  const all = addresses.map(({ on, ip, bits, mtu, flags = ['up'] }) => ({
     ...networkOf(ip, bits),
     name: on,
     flags,
     mtu,
-    isDefault: on === host.defaultRoute,
+    isDefault: on === defaultRoute,
   }))
-  return new Renderer().render(parse(template), {
-    all,
-    dot: all,
-    variables: new Map([['$', { value: all }]]),
-  })
+  const scope = { all, dot: all, variables: new Map([['$', { value: all }]]) }
+  const renderer = new Renderer()
+  return parse(template).map((part) => renderer.expand(part, scope))
 }
 
 function parse(template: string): readonly Part[] {
@@ -67,12 +72,22 @@ function parse(template: string): readonly Part[] {
   return root
 }
 
+const assignment = /^\s*(?:(\$\w+)\s*,\s*)?(\$\w+)\s*(:?=)/
+
+/** False for a block that only assigns variables or holds literal text. */
+function printsValue(part: Part): boolean {
+  if (typeof part === 'string') return false
+  return 'keyword' in part
+    ? [...part.body, ...part.otherwise].some(printsValue)
+    : !assignment.test(part.action)
+}
+
 /** Evaluates `PIPELINE`, `$a := PIPELINE`, `$a = PIPELINE` or `$index, $a := PIPELINE`. */
 function run(
   action: string,
   scope: Scope,
 ): { value: Value; name: string | undefined; index: string | undefined } {
-  const [head = '', index, name, operator] = /^\s*(?:(\$\w+)\s*,\s*)?(\$\w+)\s*(:?=)/.exec(action) ?? []
+  const [head = '', index, name, operator] = assignment.exec(action) ?? []
   const value = evaluate(action.slice(head.length), scope)
   if (name && operator === '=') variable(name, scope).value = value
   else if (name) scope.variables.set(name, { value })
@@ -87,8 +102,17 @@ const within = (scope: Scope, dot = scope.dot): Scope => ({
 
 class Renderer {
   #characters = 0
+  #emptyActions = new Set<string>()
 
-  render(parts: readonly Part[], scope: Scope): string {
+  expand(part: Part, scope: Scope): Expansion {
+    this.#emptyActions = new Set()
+    const text = this.#part(part, scope)
+    const isEmptyBlock = typeof part !== 'string' && 'keyword' in part && printsValue(part) && !text.trim()
+    if (isEmptyBlock) return { text, emptyParts: [`{{ ${part.keyword} ${part.action.trim()} }}…{{ end }}`] }
+    return { text, emptyParts: [...this.#emptyActions] }
+  }
+
+  #render(parts: readonly Part[], scope: Scope): string {
     return parts.map((part) => this.#part(part, scope)).join('')
   }
 
@@ -99,19 +123,20 @@ class Renderer {
     const { value, name } = run(part.action, scope)
     if (typeof value === 'string') this.#count(value)
     if (name) return ''
+    if (value === '') this.#emptyActions.add(`{{ ${part.action.trim()} }}`)
     if (typeof value !== 'object') return String(value)
     throw new Error('the result must be converted with attr or join, such as | attr "address"')
   }
 
   #block({ keyword, action, body, otherwise }: Block, scope: Scope): string {
     const { value, name, index } = run(action, scope)
-    if (!isTrue(value)) return this.render(otherwise, scope)
-    if (keyword !== 'range') return this.render(body, keyword === 'with' ? within(scope, value) : scope)
+    if (!isTrue(value)) return this.#render(otherwise, scope)
+    if (keyword !== 'range') return this.#render(body, keyword === 'with' ? within(scope, value) : scope)
     if (!isList(value)) throw new Error('range needs a list such as GetAllInterfaces')
     const rounds = value.map((address, at) => {
       if (name) variable(name, scope).value = address
       if (index) scope.variables.set(index, { value: at })
-      return this.render(body, within(scope, address))
+      return this.#render(body, within(scope, address))
     })
     return rounds.join('')
   }

@@ -1,7 +1,7 @@
 /** Chooses the addresses of an agent from its settings and the addresses of the host. */
 import { BlockList, isIP, isIPv4 } from 'node:net'
-import { fillIn } from './address-template.ts'
-import type { Host, HostAddress } from './host.ts'
+import { allAddressesOf, isOnContainerBridge, type Host, type HostAddress } from './host.ts'
+import { fillIn, type AddressUse } from './idle-interfaces.ts'
 import type { Resolver } from './resolver.ts'
 
 const loopback = new BlockList()
@@ -43,49 +43,79 @@ interface Problem {
   readonly problem: string
 }
 
+interface FromTemplate {
+  /** The parts of the template that select nothing. */
+  readonly emptyParts: readonly string[]
+}
+
 /** Reads an address or a template; see `address-template.ts`. */
-export function readAddress(text: string, host: Host): Choice {
-  const found = readAddresses(text, host)
+export function readAddress(text: string, host: Host): (FromTemplate & { readonly ip: string }) | Problem {
+  const found = readAddresses(text, host, 'own')
   if ('problem' in found) return found
   const [ip, ...others] = found.ips
-  if (ip === undefined) return { problem: `${text} matches no address on this host` }
+  if (ip === undefined) return { problem: noMatch(text, host) }
   if (isSocket(ip)) return { problem: 'cannot be a unix socket' }
-  if (others.length === 0) return { ip }
+  if (others.length === 0) return { ip, emptyParts: found.emptyParts }
   return { problem: `multiple addresses found: ${found.ips.join(' ')}; choose one, such as ${ip}` }
 }
 
+function noMatch(template: string, host: Host): string {
+  const asList = readAddresses(template, host)
+  const bridge = host.idleAddresses?.find(({ ip }) => 'ips' in asList && asList.ips.includes(ip))
+  const problem = `${template} matches no address on this host`
+  return bridge
+    ? `${problem}, except that of the container bridge ${bridge.on}; start the agent when the network is up, or name the bridge`
+    : problem
+}
+
 /** The address in a setting; undefined if it is not set or invalid, in which case a problem is reported. */
-export function oneAddress(
-  text: string | undefined,
-  { host, problems }: Resolver,
-  key: string,
-): string | undefined {
+export function oneAddress(text: string | undefined, resolver: Resolver, key: string): string | undefined {
   if (!text) return undefined
-  const choice = readAddress(text, host)
-  if ('ip' in choice) return choice.ip
-  problems.push(`${key}${choice.problem.startsWith('cannot') ? '' : ':'} ${choice.problem}`)
-  return undefined
+  const choice = readAddress(text, resolver.host)
+  if ('problem' in choice) {
+    resolver.problems.push(`${key}${choice.problem.startsWith('cannot') ? '' : ':'} ${choice.problem}`)
+    return undefined
+  }
+  warnOfEmptyParts(choice, resolver, key)
+  return choice.ip
+}
+
+export function warnOfEmptyParts({ emptyParts }: FromTemplate, { warnings }: Resolver, key: string): void {
+  for (const part of emptyParts) {
+    warnings.push(
+      `${key}: ${part} selects no address on this host and is ignored; correct it, or restart the agent when that address exists`,
+    )
+  }
 }
 
 /** Reads any number of addresses, templates and `unix://PATH`, separated by spaces. */
-export function readAddresses(text: string, host: Host): { readonly ips: readonly string[] } | Problem {
-  const found = readWords(text, host)
+export function readAddresses(
+  text: string,
+  host: Host,
+  use?: AddressUse,
+): (FromTemplate & { readonly ips: readonly string[] }) | Problem {
+  const found = readWords(text, host, use)
   if ('problem' in found) return found
   const ips = found.words.map((word) => word.replace(/^\[(.*)\]$/, '$1'))
   const socket = ips.find(isSocket)
   if (socket && host.unsupported?.unixSockets)
     return { problem: `${socket}: ${host.unsupported.unixSockets}` }
   const wrong = ips.find((ip) => isIP(ip) === 0 && !isSocket(ip))
-  if (wrong === undefined) return { ips: [...new Set(ips)] }
-  const isInterface = host.addresses.some(({ on }) => on === wrong)
+  if (wrong === undefined) return { ips: [...new Set(ips)], emptyParts: found.emptyParts }
+  const isInterface = allAddressesOf(host).some(({ on }) => on === wrong)
   const remedy = isInterface ? `; for the address of this interface use {{ GetInterfaceIP "${wrong}" }}` : ''
   return { problem: `invalid ip address: ${wrong}${remedy}` }
 }
 
 /** Evaluates templates and splits the text at spaces. Addresses may have ports. */
-export function readWords(text: string, host: Host): { readonly words: readonly string[] } | Problem {
+export function readWords(
+  text: string,
+  host: Host,
+  use?: AddressUse,
+): (FromTemplate & { readonly words: readonly string[] }) | Problem {
   try {
-    return { words: (text.includes('{{') ? fillIn(text, host) : text).match(/\S+/g) ?? [] }
+    const filled = text.includes('{{') ? fillIn(text, host, use) : { text, emptyParts: [] }
+    return { words: filled.text.match(/\S+/g) ?? [], emptyParts: filled.emptyParts }
   } catch (error) {
     return { problem: `${text}: ${(error as Error).message}` }
   }
@@ -101,7 +131,7 @@ export function chooseAdvertised(bindHost: string, host: Host): Choice {
   const inV4 = isIPv4(bindHost)
   const reachable = candidates(host, (ip) => isIPv4(ip) === inV4)
   const suitable = inV4 ? reachable.filter(isPrivate) : reachable
-  const ofHost = suitable.filter(({ on }) => !containerBridge.test(on))
+  const ofHost = suitable.filter((address) => !isOnContainerBridge(address))
   const found = ofHost.length > 0 ? ofHost : suitable
   if (found.length === 1) return { ip: (found[0] as HostAddress).ip }
   const example = found[0] ?? reachable[0]
@@ -113,13 +143,6 @@ export function chooseAdvertised(bindHost: string, host: Host): Choice {
     `such as -bind=${example.ip}. This host has ${describe(reachable)}`
   return { problem }
 }
-
-/**
- * Names of the bridges that container engines and hypervisors create for private networks. Other hosts cannot reach
- * these addresses, and they change with the containers.
- */
-const containerBridge =
-  /^(docker\d+|br-[0-9a-f]{12}|podman\d+|cni[\w-]*\d+|nerdctl\d+|lxcbr\d+|lxdbr\d+|virbr\d+)$/
 
 function candidates(host: Host, ofFamily: (ip: string) => boolean): HostAddress[] {
   return host.addresses.filter(({ ip }) => ofFamily(ip) && !isIn(loopback, ip) && !isIn(linkLocal, ip))

@@ -2,7 +2,7 @@
 import { isIP } from 'node:net'
 import { formatAddress, isAnyAddress, parseAddress, type Address } from '../base/net/address.ts'
 import { formatDurationMs, parseDurationMs } from '../base/duration.ts'
-import { readWords } from './addresses.ts'
+import { readWords, warnOfEmptyParts } from './addresses.ts'
 import { oneOf } from './converters.ts'
 import { hostsIn, optionalPort, translateWanAddrs } from './listeners.ts'
 import { listenersFor, namespaceListenersSetting } from './namespace-listeners.ts'
@@ -256,6 +256,7 @@ function recursors(texts: readonly string[], resolver: Resolver): readonly Addre
       problems.push(`recursors: ${found.problem}`)
       return []
     }
+    warnOfEmptyParts(found, resolver, 'recursors')
     return found.words.flatMap((each) => {
       const address = parseAddress(each, 53)
       if (address && isIP(address.host) !== 0) return address

@@ -5,6 +5,8 @@ import { system, type System } from '../base/system/system.ts'
 export interface Host {
   readonly name: string
   readonly addresses: readonly HostAddress[]
+  /** Those of interfaces without a carrier, such as docker0 while no container runs. */
+  readonly idleAddresses?: readonly HostAddress[]
   /** The interface with the default route; undefined if unknown. */
   readonly defaultRoute?: string | undefined
   readonly unsupported?: System['unsupported']
@@ -33,10 +35,18 @@ export function thisHost({ network, unsupported }: System = system): Host {
     })),
   )
   let route: { readonly on: string | undefined } | undefined
+  let idle: readonly HostAddress[] | undefined
   return {
     name: hostname(),
     addresses,
     unsupported,
+    get idleAddresses() {
+      // An interface may have lost its carrier since the other list was read.
+      idle ??= (network.idleAddresses?.() ?? [])
+        .filter(({ ip }) => !addresses.some((active) => active.ip === ip))
+        .map((address) => ({ ...address, mtu: network.mtuOf?.(address.on) }))
+      return idle
+    },
     // Only templates need it, and Windows runs a program to find it.
     get defaultRoute() {
       route ??= { on: network.defaultRoute(interfaces) }
@@ -44,3 +54,18 @@ export function thisHost({ network, unsupported }: System = system): Host {
     },
   }
 }
+
+/**
+ * Names of the bridges that container engines and hypervisors create for private networks. Other hosts cannot reach
+ * these addresses, and they change with the containers.
+ */
+const containerBridge =
+  /^(docker\d+|br-[0-9a-f]{12}|podman\d+|cni[\w-]*\d|nerdctl\d+|lxcbr\d+|lxdbr\d+|virbr\d+)$/
+
+export const isOnContainerBridge = ({ on }: HostAddress): boolean => containerBridge.test(on)
+
+/** With or without a carrier. */
+export const allAddressesOf = (host: Host): readonly HostAddress[] => [
+  ...host.addresses,
+  ...(host.idleAddresses ?? []),
+]

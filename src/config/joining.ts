@@ -1,6 +1,6 @@
 /** Settings for joining and leaving a cluster. */
 import { parseAddress } from '../base/net/address.ts'
-import { readWords } from './addresses.ts'
+import { readWords, warnOfEmptyParts } from './addresses.ts'
 import { hideSecrets, isCloudSearch, readCloudSearch } from './clouds.ts'
 import { server } from './node.ts'
 import type { Resolver } from './resolver.ts'
@@ -170,9 +170,12 @@ function addressesIn(list: List, resolver: Resolver): string[] {
     .filter((text) => !isCloudSearch(text))
     .flatMap((text) => {
       const found = readWords(text, host)
-      if ('words' in found) return found.words
-      problems.push(`${key}: ${found.problem}`)
-      return []
+      if ('problem' in found) {
+        problems.push(`${key}: ${found.problem}`)
+        return []
+      }
+      warnOfEmptyParts(found, resolver, key)
+      return found.words
     })
   for (const text of addresses) {
     if (!parseAddress(text, 0)) problems.push(`${key}: "${text}": expected HOST or HOST:PORT`)

@@ -1,6 +1,6 @@
 /** Settings for the addresses and ports that this agent listens on and advertises. */
 import { isAnyAddress } from '../base/net/address.ts'
-import { chooseAdvertised, isSocket, oneAddress, readAddresses } from './addresses.ts'
+import { chooseAdvertised, isSocket, oneAddress, readAddresses, warnOfEmptyParts } from './addresses.ts'
 import type { Resolver } from './resolver.ts'
 import { rule, setting, type Setting } from './setting.ts'
 
@@ -214,9 +214,13 @@ export function hostsIn(own: Setting<'text'>, service: string, resolver: Resolve
 
 const withoutSockets = (all: readonly string[]): readonly string[] => all.filter((each) => !isSocket(each))
 
-function listenersIn(text: string, { host, problems }: Resolver, key: string): readonly string[] {
-  const found = readAddresses(text, host)
-  if ('ips' in found && found.ips.length > 0) return found.ips
-  problems.push(`${key}: ${'problem' in found ? found.problem : `${text} matches no address on this host`}`)
+function listenersIn(text: string, resolver: Resolver, key: string): readonly string[] {
+  const found = readAddresses(text, resolver.host)
+  if ('ips' in found && found.ips.length > 0) {
+    warnOfEmptyParts(found, resolver, key)
+    return found.ips
+  }
+  const problem = 'problem' in found ? found.problem : `${text} matches no address on this host`
+  resolver.problems.push(`${key}: ${problem}`)
   return []
 }

@@ -1,7 +1,7 @@
 /** The settings of TLS. `tls.ts` turns them into the rules for each type of connection. */
 import { isIP } from 'node:net'
 import { serverName } from '../rpc/agent-name.ts'
-import { readAddresses } from './addresses.ts'
+import { readAddresses, warnOfEmptyParts } from './addresses.ts'
 import { domain } from './dns.ts'
 import { ports } from './listeners.ts'
 import { listenersFor, namespaceListenersSetting } from './namespace-listeners.ts'
@@ -239,7 +239,8 @@ function dnsSan(names: readonly string[], resolver: Resolver): readonly string[]
 }
 
 /** A template without a result is only a warning, because Consul starts with it. */
-function readIpSan(text: string, { problems, warnings, host }: Resolver): readonly string[] {
+function readIpSan(text: string, resolver: Resolver): readonly string[] {
+  const { problems, warnings, host } = resolver
   if (isIP(text) !== 0) return [text]
   if (!text.includes('{{')) {
     problems.push(`auto_encrypt.ip_san: ${text} is not an IP address; names go into dns_san`)
@@ -249,6 +250,7 @@ function readIpSan(text: string, { problems, warnings, host }: Resolver): readon
   const ips = 'ips' in found ? found.ips.filter((ip) => isIP(ip) !== 0) : []
   const problem = 'problem' in found ? found.problem : `${text} matches no address on this host`
   if (ips.length === 0) warnings.push(`auto_encrypt.ip_san: ${problem}; it is ignored`)
+  else if ('ips' in found) warnOfEmptyParts(found, resolver, 'auto_encrypt.ip_san')
   return ips
 }
 

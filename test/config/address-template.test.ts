@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { fillIn } from '../../src/config/address-template.ts'
+import { fillIn } from '../../src/config/idle-interfaces.ts'
 import { defaultRoute } from '../../src/base/system/posix.ts'
 import { thisHost, type Host } from '../../src/config/host.ts'
 
@@ -84,7 +84,7 @@ describe('templates of go-sockaddr are filled in with the addresses of the host:
     ['{{ if eq (len .) 1 7 }}{{ index . 2 | attr "address" }}{{ end }}', '10.1.2.3'],
     ['{{ GetInterfaceIP "eth2" }}:53', '8.8.4.4:53'],
   ])('%s gives %s', (template, filled) => {
-    expect(fillIn(template, host)).toBe(filled)
+    expect(fillIn(template, host).text).toBe(filled)
   })
 })
 

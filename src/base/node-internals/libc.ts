@@ -31,6 +31,16 @@ export async function loadDatagramCalls() {
   }).functions
 }
 
+/** For the addresses of all interfaces, and the memory in which the C library returns them. */
+export function loadInterfaceCalls() {
+  const ffi = getBuiltinModule('node:ffi')
+  const { functions } = ffi.dlopen(null, {
+    getifaddrs: { arguments: ['buffer'], return: 'i32' },
+    freeifaddrs: { arguments: ['u64'], return: 'void' },
+  })
+  return { functions, memory: ffi }
+}
+
 export async function loadMallocTrim(): Promise<(padding: bigint) => unknown> {
   const { dlopen } = await import('node:ffi')
   return dlopen(null, { malloc_trim: { arguments: ['u64'], return: 'i32' } }).functions.malloc_trim

@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { forPrograms } from '../application-variables.ts'
 import { childProcess } from './child-process.ts'
+import { idleAddresses } from './idle-addresses.ts'
 import type { ServiceState, System } from './system.ts'
 
 /** Flag values on Linux. Other systems do not provide them, but Node.js only lists interfaces that are up. */
@@ -45,10 +46,9 @@ export const posix: System = {
     udpSharing: process.platform === 'linux' ? { reusePort: true } : { reuseAddr: true },
     defaultRoute: () => defaultRoute(readSystem('/proc/net/route')),
     mtuOf: (name) => Number(readSystem(`/sys/class/net/${name.replace(/:.*/, '')}/mtu`)) || undefined,
-    flagsOf(name) {
-      const bits = Number(readSystem(`/sys/class/net/${name}/flags`) || flagBits.up)
-      return Object.entries(flagBits).flatMap(([flag, bit]) => ((bits & bit) === 0 ? [] : [flag]))
-    },
+    flagsOf,
+    idleAddresses: () =>
+      idleAddresses(readSystem('/proc/net/if_inet6')).map((each) => ({ ...each, flags: flagsOf(each.on) })),
   },
   services: {
     name: 'systemctl',
@@ -65,6 +65,11 @@ export const posix: System = {
  */
 export function defaultRoute(table: string): string | undefined {
   return /^(\S+)\s+00000000(?:\s+\S+){5}\s+00000000\s/m.exec(table)?.[1]
+}
+
+function flagsOf(name: string): string[] {
+  const bits = Number(readSystem(`/sys/class/net/${name}/flags`) || flagBits.up)
+  return Object.entries(flagBits).flatMap(([flag, bit]) => ((bits & bit) === 0 ? [] : [flag]))
 }
 
 /** Empty if the file does not exist on this system. */

@@ -1,6 +1,7 @@
 /** The differences between Windows and other systems. Code uses `system`, and tests inject the implementation that they need. */
 import type { ChildProcess, SpawnOptions } from 'node:child_process'
 import type { NetworkInterfaceInfo } from 'node:os'
+import type { IdleAddress } from './idle-addresses.ts'
 import { posix } from './posix.ts'
 import { windows } from './windows.ts'
 
@@ -44,6 +45,8 @@ export interface Network {
   flagsOf(name: string, address: NetworkInterfaceInfo): string[]
   /** Only Linux reports it. */
   mtuOf?(name: string): number | undefined
+  /** Those of interfaces without a carrier, which Node.js omits. Only Linux reports them. */
+  idleAddresses?(): readonly (IdleAddress & { readonly flags: readonly string[] })[]
 }
 
 export interface ServiceState {

@@ -12,7 +12,7 @@ import { sidecarFor } from '../sidecar-for.ts'
 import { authoritiesIn, findAgentPort, resolveAddress } from './agent-port.ts'
 import { bootstrapJson, fileAccessLog, type Bootstrap } from './bootstrap.ts'
 import { envoyFlags, type EnvoyFlags } from './flags.ts'
-import { gatewayAddress, gatewayKind, gatewayRegistration } from './gateway.ts'
+import { addressWarnings, gatewayAddress, gatewayKind, gatewayRegistration } from './gateway.ts'
 import { becomeEnvoy, checkVersion, findEnvoy } from './launch.ts'
 import { readBootstrapConfig } from './proxy-config.ts'
 import { expectDefaultNamespace } from '../../../namespaces.ts'
@@ -92,6 +92,7 @@ async function chooseId(kind: string | undefined, { flags, api, cli }: Context):
       )
     const name = flags.service || kind
     const registration = gatewayRegistration(flags, { kind, id: id || name, name }, thisHost())
+    for (const warning of addressWarnings(flags, thisHost())) cli.printError(`Warning: ${warning}`)
     await api.send('PUT', '/v1/agent/service/register', { body: JSON.stringify(registration) })
     if (!flags.bootstrap) cli.print(`Registered service: ${name}\n`)
     return id || name

@@ -25,7 +25,7 @@ export function gatewayKind(flags: EnvoyFlags): string | undefined {
 /** Reads `IP`, `HOST:PORT` or `:PORT`, also with a template. The host may be empty. */
 export function gatewayAddress(flag: string, text: string | undefined, host: Host): Address {
   if (!text) return { host: '', port: defaultPort }
-  const found = readWords(text, host)
+  const found = readWords(text, host, 'own')
   if ('problem' in found) throw new CliError(`${flag}: ${found.problem}`)
   const word = found.words.join(' ')
   const isPortOnly = /^:\d+$/.test(word)
@@ -33,6 +33,16 @@ export function gatewayAddress(flag: string, text: string | undefined, host: Hos
   if (!address || found.words.length !== 1)
     throw new CliError(`${flag}=${word}: expected one address, such as 10.0.0.4:8443`)
   return isPortOnly ? { ...address, host: '' } : address
+}
+
+/** `{{ … }}:8443` is still a valid address if its template selects nothing. */
+export function addressWarnings(flags: EnvoyFlags, host: Host): string[] {
+  return (['address', 'wan-address'] as const).flatMap((flag) => {
+    const found = readWords(flags[flag] ?? '', host, 'own')
+    return 'words' in found
+      ? found.emptyParts.map((part) => `-${flag}: ${part} selects no address on this host`)
+      : []
+  })
 }
 
 const json = ({ host, port }: Address) => ({ Address: host, Port: port })
