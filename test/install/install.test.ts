@@ -1,8 +1,7 @@
 /** Every way to install Proconsul, each on a file system that has neither the clone nor what it brings. */
-import { execFile, execFileSync } from 'node:child_process'
-import { cpSync, globSync, mkdirSync, realpathSync } from 'node:fs'
-import { delimiter, join } from 'node:path'
-import { promisify } from 'node:util'
+import { execFileSync } from 'node:child_process'
+import { cpSync, mkdirSync, realpathSync } from 'node:fs'
+import { basename, delimiter, join } from 'node:path'
 import { afterAll, beforeAll, expect, onTestFailed, onTestFinished, test } from 'vitest'
 import type { Component } from '../../scripts/package/components.ts'
 import { AgentProcess, run } from '../support/agent-process.ts'
@@ -10,39 +9,30 @@ import { eventually } from '../support/eventually.ts'
 import { findProgram } from '../support/find-program.ts'
 import { expectIndependence } from '../support/foreign-environment.ts'
 import { claimNet } from '../support/loopback-net.ts'
-import { exclusively } from '../support/port-lock.ts'
 import { ProxyProcess } from '../support/proxy-process.ts'
 import { SimulatedEnvoy } from '../support/simulated-envoy.ts'
 import { call, EchoService } from '../support/tcp-service.ts'
 import { TestCluster } from '../support/test-cluster.ts'
 import { CleanRoot } from './clean-root.ts'
 import { newFolder } from './mirror.ts'
+import { Release } from './release.ts'
 
 const project = join(import.meta.dirname, '../..')
-const architecture = process.arch === 'x64' ? 'amd64' : 'arm64'
+const release = new Release()
 const roots: CleanRoot[] = []
 
-beforeAll(async () => {
-  const order = ['run', 'release', '--silent', '--', `linux_${architecture}`]
-  const env = { ...process.env, PROCONSUL_NODE_FROM: 'npm' }
-  await exclusively('sdk/dist', () => promisify(execFile)('npm', order, { cwd: project, env }))
-})
+beforeAll(() => release.build())
 afterAll(() => {
+  release.remove()
   for (const root of roots) root.remove()
 })
 
-/** `files` of the project are in its /root. */
+/** `files` are in its /root. */
 function cleanRoot(packages: readonly string[], files: readonly string[] = []): CleanRoot {
   const root = new CleanRoot([...packages, 'libatomic1', 'libstdc++6'])
   roots.push(root)
-  for (const file of files) cpSync(join(project, file), join(root.folder, 'root', file.replace(/^.*\//, '')))
+  for (const file of files) cpSync(file, join(root.folder, 'root', basename(file)))
   return root
-}
-
-const released = (pattern: string): string => {
-  const [file] = globSync(`release/${pattern}`, { cwd: project })
-  if (file === undefined) throw new Error(`npm run release made no ${pattern}`)
-  return file
 }
 
 /** The Node.js and npm that users of this machine have, not those of the project. */
@@ -163,7 +153,7 @@ function expectNotices(list: string, licences: string): void {
 
 test('the executable takes nothing from the variables of an application, except for the size of the heap', async () => {
   const folder = newFolder()
-  execFileSync('unzip', ['-q', join(project, released('*_linux_*.zip')), 'proconsul', '-d', folder])
+  execFileSync('unzip', ['-q', release.file('*_linux_*.zip'), 'proconsul', '-d', folder])
   const agent = new AgentProcess(`${await claimNet()}.1`, 'guest', ['-dev'])
   agent.program = join(folder, 'proconsul')
   onTestFinished(async () => {
@@ -177,13 +167,13 @@ test.each([
   ['*.deb', 'dpkg-deb', '-c', '/usr/share/doc/proconsul/docs/'],
   ['proconsul-[0-9]*.tgz', 'tar', '-tf', 'package/docs/'],
 ])('%s contains the manual', (pattern, program, flag, folder) => {
-  const listed = execFileSync(program, [flag, join(project, released(pattern))], { encoding: 'utf8' })
+  const listed = execFileSync(program, [flag, release.file(pattern)], { encoding: 'utf8' })
   for (const page of ['recovery.md', 'reference/recovery.md']) expect(listed).toContain(folder + page)
 })
 
 test('the archive holds one executable that runs where it is put', async () => {
   const root = cleanRoot([])
-  execFileSync('unzip', ['-q', join(project, released('*_linux_*.zip')), '-d', join(root.folder, 'root')])
+  execFileSync('unzip', ['-q', release.file('*_linux_*.zip'), '-d', join(root.folder, 'root')])
   root.run('cp /root/proconsul /usr/local/bin/; ln -s proconsul /usr/local/bin/consul')
   expect(root.run('consul version')).toMatch(/^Consul v/)
   expectNotices(root.run('cat /root/proconsul.cdx.json'), root.run('cat /root/LICENSE.txt'))
@@ -192,7 +182,7 @@ test('the archive holds one executable that runs where it is put', async () => {
 })
 
 test('the Debian package brings a user, settings and a service, and only purging it removes the data', async () => {
-  const root = cleanRoot(['passwd'], [released('*.deb')])
+  const root = cleanRoot(['passwd'], [release.file('*.deb')])
   root.run('dpkg -i /root/*.deb')
   const notice = (name: string): string => root.run(`cat /usr/share/doc/proconsul/${name}`)
   expectNotices(notice('proconsul.cdx.json'), notice('copyright'))
@@ -204,14 +194,14 @@ test('the Debian package brings a user, settings and a service, and only purging
 })
 
 test('npm installs the packed project, with Node.js 20', async () => {
-  const root = cleanRoot([], [released('proconsul-[0-9]*.tgz')])
+  const root = cleanRoot([], [release.file('proconsul-[0-9]*.tgz')])
   addNode(root)
   root.run('npm install --global /root/*.tgz')
   await survivesItsLeader(root, '/usr/local/bin/proconsul')
 })
 
 test('programs import the packed project, and run an agent themselves', () => {
-  const root = cleanRoot([], [released('proconsul-[0-9]*.tgz')])
+  const root = cleanRoot([], [release.file('proconsul-[0-9]*.tgz')])
   addNode(root)
   root.run('mkdir /root/app; cd /root/app; npm init -y; npm install /root/*.tgz')
   const program = `
