@@ -40,6 +40,7 @@ export const usualConfig: DnsConfig = {
 
 export interface DnsWorld extends RegistryWorld {
   readonly responder: Responder
+  readonly directory: Directory
   /** Registers through the API. Throws if that is refused. */
   register(body: object): Promise<void>
   /** Sends a query that must be answered immediately. */
@@ -84,6 +85,7 @@ export function dnsWorld(config: Partial<DnsConfig> = {}, sources: Sources = {})
   return {
     ...world,
     responder,
+    directory,
     async register(body) {
       const { status, text } = await ask(world.api, 'PUT /v1/catalog/register', { body })
       if (status !== 200) throw new Error(text)

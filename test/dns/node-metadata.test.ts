@@ -2,7 +2,6 @@
 import { describe, expect, test } from 'vitest'
 import { Lookup } from '../../src/dns/answer/lookup.ts'
 import type { Answer } from '../../src/dns/answer/answer.ts'
-import { StateDirectory } from '../../src/dns/directory/state-directory.ts'
 import { typeNumbers, type DnsRecord, type TypeName } from '../support/dns-client.ts'
 import { dnsWorld, usualConfig, type DnsWorld } from './dns-world.ts'
 
@@ -105,8 +104,8 @@ describe.each<[string, Meta]>([
     ['alias.service.consul', 'TXT', 1_024 + 128],
     ['alias.service.consul', 'ANY', 1_024 + 128],
   ])('%s %s encodes at most %i KiB', async (name, type, kibMax) => {
-    const { registry, clock } = await (made ??= worldWith(meta, 40))
-    const lookup = new Lookup(new StateDirectory(registry.state, clock), usualConfig, 'dc1', [])
+    const { directory } = await (made ??= worldWith(meta, 40))
+    const lookup = new Lookup(directory, usualConfig, 'dc1', [])
     const labels = name.split('.').map((label) => String.fromCharCode(label.length) + label)
     const { answer } = lookup.find(labels.join(''), typeNumbers[type])
     expect(answer?.code).toBe(0)

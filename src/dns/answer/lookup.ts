@@ -19,6 +19,7 @@ import {
 import { pending, type Directory, type Instance, type Node, type Pending } from '../directory/directory.ts'
 import { parseIp } from '../../base/net/ip.ts'
 import { canTakeTraffic, evaluateChosen, evaluatorOf, listedOf, type ToCandidate } from './candidates.ts'
+import { addressesMax, aliasesMax, behindMax, metaBytesMax, nameServersMax, srvMax } from './limits.ts'
 import { rcode, recordType } from './message.ts'
 import { encodeLabels, encodeName, isHostName, questionAt, splitName } from './name.ts'
 import { atPort, findPort, portInTag } from './named-ports.ts'
@@ -66,20 +67,6 @@ export interface Request {
   readonly depth: number
 }
 
-const aliasesMax = 3
-/**
- * The instances that one query may examine behind aliases and targets, each of which can lead to thousands of others. Resolvers look up
- * the remaining names themselves.
- */
-const behindMax = 20_000
-/** Likewise for the TXT records of the nodes behind aliases. */
-const metaBytesMax = 1024 * 1024
-const nameServersMax = 3
-/**
- * More do not fit into a message of 64 KiB: an address takes at least 16 bytes, and an SRV record with its address 48.
- */
-const addressesMax = 4_096
-const srvMax = 1_365
 /** A prime larger than any instance count, so that stepping by it visits every instance. */
 const stride = 2_147_483_647
 
