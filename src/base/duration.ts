@@ -15,7 +15,7 @@ export function parseDurationMs(text: string): number | undefined {
   const match = /^([+-]?)((?:\d+(?:\.\d*)?|\.\d+)(?:ns|us|µs|ms|s|m|h))+$/.exec(text)
   if (!match) return text === '0' ? 0 : undefined
   let totalMs = 0
-  for (const [, amount, unit] of text.matchAll(/([\d.]+)(ns|us|µs|ms|s|m|h)/g)) {
+  for (const [, amount, unit] of text.matchAll(/[+-]?([\d.]+)(ns|us|µs|ms|s|m|h)/gy)) {
     totalMs += Number(amount) * (unitsMs[unit as string] as number)
   }
   return match[1] === '-' ? -totalMs : totalMs

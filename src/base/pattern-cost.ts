@@ -73,7 +73,7 @@ function sizeOf(parts: readonly string[]): Size {
   /** `last` is what a repetition would apply to, and `before` the rest of its group. */
   let [before, last] = [nothing, nothing]
   for (const part of parts) {
-    const [, min, comma, max] = /^\{(\d+)(,?)(\d*)\}$/.exec(part) ?? []
+    const [, min, comma, max] = /^\{(\d+)(?:(,)(\d*))?\}$/.exec(part) ?? []
     if (min !== undefined) {
       const times = Math.min(Math.max(1, Number(max || min)), repetitionsMax)
       const optional = comma ? Math.max(1, times - Number(min)) : 0

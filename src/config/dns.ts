@@ -2,6 +2,7 @@
 import { isIP } from 'node:net'
 import { formatAddress, isAnyAddress, parseAddress, type Address } from '../base/net/address.ts'
 import { formatDurationMs, parseDurationMs } from '../base/duration.ts'
+import { withoutTrailing } from '../base/text-end.ts'
 import { readWords, warnOfEmptyParts } from './addresses.ts'
 import { oneOf } from './converters.ts'
 import { hostsIn, optionalPort, translateWanAddrs } from './listeners.ts'
@@ -224,7 +225,7 @@ function toSeconds(ms: number): number {
 const formatSeconds = (count: number): string => formatDurationMs(count * 1_000)
 
 function domainName(text: string | undefined, { problems }: Resolver, key: string): string | undefined {
-  const name = (text ?? '').toLowerCase().replaceAll(/^\.+|\.+$/g, '')
+  const name = withoutTrailing((text ?? '').toLowerCase(), '.').replace(/^\.+/, '')
   if (name === '') return undefined
   if (!/^(?=.{1,200}$)[a-z0-9_-]{1,63}(\.[a-z0-9_-]{1,63})*$/.test(name)) {
     problems.push(`${key}: "${name}" is not a valid domain; use one such as consul or consul.example.com`)

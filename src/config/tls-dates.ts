@@ -23,7 +23,9 @@ export function datedCertificates(
   { certFile = '', caFile, caPath }: TlsRules,
   { certificate = '', authorities }: TlsSettings,
 ): DatedCertificate[] {
-  const own = (certificate.match(/-----BEGIN[^]+?-----END.*/g) ?? []).map((pem) => new X509Certificate(pem))
+  const own = [...certificate.matchAll(/-----BEGIN[^]+?(-----END.*|$)/g)]
+    .filter(([, end]) => end)
+    .map(([pem]) => new X509Certificate(pem))
   const issuers = authorities
     .map((pem) => new X509Certificate(pem))
     // Files may also contain other certificates, such as replaced ones.

@@ -8,7 +8,7 @@ const headBytes = 8
 
 export function callerOf(packet: Buffer, { subnetAt, subnetBytes }: Question, sender: string): string {
   // Dual-stack sockets report IPv4 addresses as IPv6, and append the interface to link-local addresses.
-  if (subnetBytes === 0) return sender.replace(/^::ffff:|%.*$/g, '')
+  if (subnetBytes === 0) return sender.replace(/^::ffff:|%.*/g, '')
   const isV4 = uint16(packet, subnetAt + 4) === ipv4
   const bytes = Buffer.alloc(isV4 ? 4 : 16)
   packet.copy(bytes, 0, subnetAt + headBytes, subnetAt + subnetBytes)

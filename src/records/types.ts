@@ -106,7 +106,7 @@ export const time: Type<number | undefined> = {
   read: unixMsOf,
   write: valueOfUnixMs,
   // oxlint-disable-next-line no-restricted-globals -- converts a given time, and reads no clock
-  toJson: (ms) => (ms === undefined ? undefined : new Date(ms).toISOString().replace(/\.?0*Z$/, 'Z')),
+  toJson: (ms) => (ms === undefined ? undefined : new Date(ms).toISOString().replace(/\.?0{0,3}Z$/, 'Z')),
   fromJson: decode.time,
   accepts: (value) => isNil(value) || Number.isFinite(value),
 }

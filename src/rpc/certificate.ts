@@ -190,7 +190,7 @@ function alternativeNames({
 
 /** The library misreads IPv6 addresses that end in an IPv4 address. */
 const inHex = (ip: string): string =>
-  /:.*\./.test(ip) ? new URL(`http://[${ip}]`).hostname.slice(1, -1) : ip
+  /:[^:]*\./.test(ip) ? new URL(`http://[${ip}]`).hostname.slice(1, -1) : ip
 
 function extension(extnID: string, value: object, importance?: 'critical'): x509.Extension {
   const extnValue = new OctetString(AsnConvert.serialize(value))

@@ -1,12 +1,13 @@
 /** Logs why the TLS handshake with a server failed, because only the caller knows why it rejected a certificate. */
 import type { Logger } from '../base/logger.ts'
+import { lastLineFrom } from '../base/text-end.ts'
 import { ConnectionWarnings } from './refusals.ts'
 
 const mayRefuse = 'it may not accept the certificate of this agent, and its log has the reason'
 
-/** gRPC passes on only the text of an error. */
-const causes: readonly (readonly [said: RegExp, cause: string])[] = [
-  [/(its certificate is not for .*?)(?:\. Resolution note.*)?$/, '$1'],
+/** gRPC passes on only the text of an error. With `from`, only the last line counts, from those words on. */
+const causes: readonly (readonly [said: RegExp, cause: string, from?: string])[] = [
+  [/^(.*?)(?:\. Resolution note.*)?$/s, '$1', 'its certificate is not for '],
   [/altnames/, 'its certificate is for another agent'],
   [
     /unable to (?:get|verify)|self-signed certificate in/,
@@ -27,7 +28,7 @@ const causes: readonly (readonly [said: RegExp, cause: string])[] = [
     /before secure TLS connection/,
     'it closed the connection during the TLS handshake; its log may have the reason',
   ],
-  [/Error: (.*(?:certificate|subtree|constraint).*?)(?:\. Resolution note.*)?$/, '$1'],
+  [/^Error: (.*(?:certificate|subtree|constraint).*?)(?:\. Resolution note.*)?$/s, '$1', 'Error: '],
 ]
 
 /** In TLS 1.3, a server checks the caller's certificate when the handshake is already over for the caller. */
@@ -43,8 +44,8 @@ export class FailedHandshakes {
 
   /** `reason` is gRPC's error for a stream that did not open. Reasons that are not about TLS are ignored. */
   add(address: string, reason: string, { wasAccepted }: { readonly wasAccepted: boolean }): void {
-    for (const [said, cause] of causes) {
-      const [found] = said.exec(reason) ?? []
+    for (const [said, cause, from] of causes) {
+      const [found] = said.exec(from === undefined ? reason : lastLineFrom(reason, from)) ?? []
       if (found) return this.#warnings.add(address, found.replace(said, cause))
     }
     if (wasAccepted && closed.test(reason))

@@ -19,7 +19,7 @@ export async function readProfiles({ environment, home }: CloudContext): Promise
   const add = (name: string, settings: Profile): void =>
     void byName.set(name, { ...byName.get(name), ...settings })
   for (const [title, settings] of sectionsIn(config.text)) {
-    const name = title === 'default' ? title : /^profile\s+"?(.+?)"?$/.exec(title)?.[1]
+    const name = title === 'default' ? title : /^profile\s+(?!\s)"?(.+?)"?$/.exec(title)?.[1]
     if (name !== undefined) add(name, settings)
   }
   for (const [name, settings] of sectionsIn(credentials.text)) add(name, settings)
@@ -49,7 +49,7 @@ function sectionsIn(text: string): readonly (readonly [title: string, settings: 
     const [, indent = '', name, rest = ''] = /^(\s*)(\w+)\s*[=:](.*)$/.exec(line) ?? []
     const settings = sections.at(-1)?.[1]
     if (name === undefined || !settings || indent.length > parentIndent) continue
-    const value = rest.replace(/\s[#;].*$/, '').trim()
+    const value = rest.replace(/\s[#;].*/, '').trim()
     parentIndent = value === '' ? indent.length : Infinity
     settings[name.toLowerCase()] = value.replace(/^"([^"]*)"$/, '$1')
   }

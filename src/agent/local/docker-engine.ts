@@ -13,6 +13,7 @@ import {
 import { formatAddress, parseAddress } from '../../base/net/address.ts'
 import { trusting } from '../../base/net/trust.ts'
 import { processLocal } from '../../base/system/process-local.ts'
+import { cutLastLineAt } from '../../base/text-end.ts'
 
 type Environment = Readonly<Record<string, string | undefined>>
 
@@ -36,7 +37,7 @@ export function engineAddress(
   const [, scheme = 'tcp', rest = text] = /^(\w+):\/\/(.*)$/.exec(text) ?? []
   if (scheme === socketScheme) return { text, target: { socketPath: rest || socketDefault } }
   const usesTls = Boolean(DOCKER_TLS || DOCKER_TLS_VERIFY) || scheme === 'https'
-  const hostAndPort = rest.replace(/\/.*$/, '').replace(/^(?=:\d+$|$)/, 'localhost')
+  const hostAndPort = cutLastLineAt(rest, '/').replace(/^(?=:\d+$|$)/, 'localhost')
   const target = /^(tcp|https?)$/.test(scheme) && parseAddress(hostAndPort, usesTls ? 2376 : 2375)
   if (!target) {
     throw new Error(

@@ -13,6 +13,7 @@ import {
 import type { RedirectRule } from '../../base/http/redirects.ts'
 import { proxyOf } from '../../base/net/proxy.ts'
 import { system } from '../../base/system/system.ts'
+import { withoutTrailing } from '../../base/text-end.ts'
 
 export type { ClientTls, HttpResponse as ApiResponse, OpenResponse }
 
@@ -80,7 +81,7 @@ export class ApiClient {
   #requestOf(method: string, path: string, { query, body, headers, signal }: ApiClientRequest): HttpRequest {
     return {
       url: this.#url,
-      path: `${this.#url.pathname.replace(/\/+$/, '')}${path}${query ? `?${query}` : ''}`,
+      path: `${withoutTrailing(this.#url.pathname, '/')}${path}${query ? `?${query}` : ''}`,
       method,
       headers: { ...this.#headers, ...headers },
       body,

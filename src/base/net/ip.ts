@@ -2,7 +2,7 @@
 
 /** Returns 4 or 16 bytes, or undefined if the text is not an address, for example a host name. */
 export function parseIp(text: string): Buffer | undefined {
-  return text.includes(':') ? parseIpv6(text.replace(/%.*$/, '')) : parseIpv4(text)
+  return text.includes(':') ? parseIpv6(text.replace(/^([^%]*)%.*$/, '$1')) : parseIpv4(text)
 }
 
 /** Written by hand for speed: the gossip state sent to another member contains thousands of addresses. */

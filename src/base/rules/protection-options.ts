@@ -10,7 +10,7 @@ export interface Option<Value> {
 
 export const threshold: Option<number> = {
   key: 'protect-threshold',
-  parse: (text) => (/^(\d+\.?\d*|\.\d+)$/.test(text) && Number(text) <= 1 ? Number(text) : undefined),
+  parse: (text) => (/^(\d+(?:\.\d*)?|\.\d+)$/.test(text) && Number(text) <= 1 ? Number(text) : undefined),
   expected: 'a number from 0 to 1, such as 0.5',
 }
 

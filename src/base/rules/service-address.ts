@@ -1,8 +1,8 @@
+import { cutLastLineAt } from '../text-end.ts'
+
 /** Returns why DNS clients cannot use the address of a service, and what to write instead, or undefined. */
 export function addressFault(address: string): string | undefined {
-  const host = address
-    .replace(/^[a-z][a-z0-9+.-]*:\/\//i, '')
-    .replace(/\/.*$/, '')
+  const host = cutLastLineAt(address.replace(/^[a-z][a-z0-9+.-]*:\/\//i, ''), '/')
     .replace(/^\[(.*)\](:\d+)?$/, '$1')
     .replace(/^([^:]*):\d*$/, '$1')
   if (host === address) return undefined

@@ -4,6 +4,7 @@ import type { CloudContext } from '../../agent/discovery/ask.ts'
 import type { Bytes } from '../../archive/encryption.ts'
 import { S3Client, type BucketSettings } from './s3-client.ts'
 import type { BackupStore } from './store.ts'
+import { withoutTrailing } from '../../base/text-end.ts'
 
 export interface S3Settings extends BucketSettings {
   readonly keyPrefix: string
@@ -36,7 +37,7 @@ const parse = (text: string): Documents => parser.parse(text) as Documents
 /** Keeps backups in a bucket of an S3-compatible store. */
 export function s3Store(settings: S3Settings, cloud: CloudContext): BackupStore {
   const { bucket, keyPrefix, objectHeaders: headers } = settings
-  const prefix = keyPrefix === '' ? '' : `${keyPrefix.replace(/\/+$/, '')}/`
+  const prefix = keyPrefix === '' ? '' : `${withoutTrailing(keyPrefix, '/')}/`
   const place = `s3://${bucket}/${prefix}`
   const client = new S3Client(settings, cloud)
   const explain = (error: Error): never => {

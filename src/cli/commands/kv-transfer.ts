@@ -6,6 +6,7 @@ import { parseDurationMs } from '../../base/duration.ts'
 import { expiryRange, isExpiry } from '../../base/rules/key-expiry.ts'
 import { keyPath } from '../../base/rules/key-path.ts'
 import { decodeText } from '../../base/text.ts'
+import { withoutTrailing } from '../../base/text-end.ts'
 import { observerHeader } from '../../ports/route.ts'
 import { clusterFlags, type AgentApi, type ApiCall } from '../agent-api.ts'
 import { agentCommand } from '../command.ts'
@@ -98,7 +99,7 @@ function withPrefix(entries: readonly Entry[], prefix: string | undefined): read
   if (!prefix) return entries
   const sources = new Map<string, string>()
   return entries.map((entry) => {
-    const key = `${prefix.replace(/\/+$/, '')}/${entry.key.replace(/^\/+/, '')}`
+    const key = `${withoutTrailing(prefix, '/')}/${entry.key.replace(/^\/+/, '')}`
     const other = sources.get(key) ?? entry.key
     if (other !== entry.key)
       throw new CliError(

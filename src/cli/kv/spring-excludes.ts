@@ -61,7 +61,7 @@ export function misleadingExcludes(
   })
 }
 
-const withoutProfile = (context: string): string => context.replace(/,[^/]*\/$/, '/')
+const withoutProfile = (context: string): string => context.replace(/(^|\/)([^,/]*),[^/]*\/$/, '$1$2/')
 
 /** The same for each profile and spelling. Items of a list stay apart, because a pattern may name only one. */
 function inAnyProfile(name: string, contextOf: ContextOf): string {

@@ -324,7 +324,7 @@ const isAbsence = (error: unknown): boolean => error instanceof EngineRefusal &&
 
 /** A value that changes whenever the container's services may have changed. The engine lists ports in arbitrary order. */
 function fingerprint({ Names, State, Status = '', Ports, NetworkSettings }: Summary): string {
-  const health = /\(.*\)/.exec(Status)?.[0]
+  const health = /^[^(]*(\(.*\))/.exec(Status)?.[1]
   const ports = (Ports ?? []).map((port) => JSON.stringify(port)).toSorted()
   return JSON.stringify([Names, State, health, ports, networksOf(NetworkSettings)])
 }

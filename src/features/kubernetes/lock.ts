@@ -216,7 +216,7 @@ export class Lock {
     } catch (error) {
       // The servers' `session_ttl_min` can only be learned from this error message.
       const shortest =
-        error instanceof RegistryRefusal && /must be between \[([^=]+)=/.exec(error.message)?.[1]
+        error instanceof RegistryRefusal && /must be between \[([^=[]+)=/.exec(error.message)?.[1]
       if (!shortest || shortest === this.#ttl) throw error
       this.#ttl = shortest
       return this.#createSession()

@@ -21,14 +21,17 @@ export function contextOfFile(
   stems: ReadonlySet<string>,
   profiles?: readonly string[],
 ): FileContext | { readonly unclear: string } {
+  const nameAt = stem.lastIndexOf('/') + 1
   const splitsAt = (marks: RegExp) =>
-    [...stem.matchAll(marks)].map(({ index }) => ({
-      application: stem.slice(0, index),
-      profile: stem.slice(index + 1),
-    }))
-  const splits = splitsAt(/(?<=[^/])-(?=[^/]+$)/g)
+    [...stem.matchAll(marks)]
+      .filter(({ index }) => index >= nameAt)
+      .map(({ index }) => ({
+        application: stem.slice(0, index),
+        profile: stem.slice(index + 1),
+      }))
+  const splits = splitsAt(/(?<=[^/])-(?!$)/g)
   const certain =
-    splitsAt(/,(?=[^/]+$)/g)[0] ??
+    splitsAt(/,(?!$)/g)[0] ??
     splits.find(
       ({ application, profile }) => /(?:^|\/)application$/.test(application) || profiles?.includes(profile),
     ) ??

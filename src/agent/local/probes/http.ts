@@ -126,7 +126,7 @@ function resultOfFailure({ cause, code, url, method, proxy }: HttpError): ProbeR
 
 /** Anyone who may read the service sees the output of its checks. */
 function withoutPassword(url: string): string {
-  return url.replace(/^([^:]*:[/\\]*[^:/?#]*:)[^/?#]*@/, '$1***@')
+  return url.replace(/^([^:]*:[/\\]*(?:[^:/\\?#][^:/?#]*)?:)[^/?#]*@/, '$1***@')
 }
 
 function statusOf(code: number, passing: readonly number[] | undefined): CheckStatus {

@@ -107,7 +107,7 @@ function checkName(name: string): void {
   if (name.startsWith('/') || name.startsWith('builtin/')) {
     throw invalid("invalid Name. Names cannot be prefixed with '/' or 'builtin/'")
   }
-  if (/^[\w-]+\/?[\w-]*$/.test(name)) return
+  if (/^[\w-]+(?:\/[\w-]*)?$/.test(name)) return
   throw invalid("invalid Name. Only alphanumeric characters, a single '/', '-' and '_' are allowed")
 }
 

@@ -151,7 +151,7 @@ const validNames: Readonly<
   service: isIdentityName,
   node: isIdentityName,
   role: (name) => /^[\w-]{1,256}$/.test(name),
-  policy: (name) => /^[\w-]+\/?[\w-]*$/.test(name) && name.length <= 128,
+  policy: (name) => /^[\w-]+(?:\/[\w-]*)?$/.test(name) && name.length <= 128,
 }
 
 function boundName({ bindType, bindName }: BindingRuleData, variables: Variables): string {

@@ -33,7 +33,7 @@ export const withdrawal = (services: readonly string[], rules: string): Withdraw
 /** A negative duration turns a timeout off, as 0 does. */
 export function duration(ms: number | undefined): string | undefined {
   if (ms === undefined) return undefined
-  return `${(Math.min(Math.max(ms, 0), 1e12) / 1000).toFixed(6).replace(/\.?0+$/, '')}s`
+  return `${(Math.min(Math.max(ms, 0), 1e12) / 1000).toFixed(6).replace(/\.?0{1,6}$/, '')}s`
 }
 
 /** For fields in which 0 selects Envoy's default. */
