@@ -50,6 +50,7 @@ const deep = [
   ...filesOf('raft/crash/**/*'),
   ...filesOf('gossip/driver/keyring-crash'),
   ...filesOf('mutations/**/*'),
+  ...filesOf('regular-expressions/*'),
   ...filesOf('{fuzz/fuzz,state/usage/calibration}'),
   ...filesOf('{raft/store/{segmented-log,level-log},config/any-file,cli/migrate/copy,gossip/core/scale}'),
   ...filesOf(
