@@ -61,12 +61,11 @@ export function planOf(seed: number, receipts?: number): Plan {
 }
 
 /**
- * Peering needs the newest format level, so only client agents may keep the last release. And the exported services change so
- * often that a tiny limit for receipts would expire the stamp of every slow upload.
+ * The format levels that a plan may hold are too low for peering. And the exported services change so often
+ * that a tiny limit for receipts would expire the stamp of every slow upload.
  */
 export function withPeers(plan: Plan): Plan {
-  const oldRelease = plan.settings.oldRelease === 'none' ? 'none' : 'clients'
-  const needed = { isPeered: true, holdsFormatLevel: false, oldRelease, writeReceipts: 'default' } as const
+  const needed = { isPeered: true, holdsFormatLevel: false, writeReceipts: 'default' } as const
   return { ...plan, settings: { ...plan.settings, ...needed } }
 }
 

@@ -12,6 +12,7 @@ import { eventually } from '../support/eventually.ts'
 import { lastRelease, lastReleaseLevel, oldRelease } from '../support/old-release.ts'
 import { claimNet } from '../support/loopback-net.ts'
 import { TestCluster } from '../support/test-cluster.ts'
+import { becomes, dig, send } from './namespaces/world.ts'
 import { SteadyWriters } from './steady-writers.ts'
 
 const net = await claimNet()
@@ -266,12 +267,52 @@ async function expectNamespace(name: string): Promise<void> {
 
 /** The statuses of two writes whose records a server below format level 9 could not read. */
 async function tryLevel9(Name: string): Promise<number[]> {
-  const send = async (method: string, target: string, body: object): Promise<number> =>
-    (await client.api.request(method, target, { body: JSON.stringify(body) })).status
   return [
-    await send('PUT', '/v1/namespace', { Name, Production: true }),
-    await send('POST', '/v1/peering/token', { PeerName: Name }),
+    (await send(client, 'PUT /v1/namespace', { Name, Production: true })).status,
+    (await send(client, 'POST /v1/peering/token', { PeerName: Name })).status,
   ]
+}
+
+/** Another cluster, which stays on the last release. We accept it in `default`, and dial it from `dialing`. */
+let peer: AgentProcess
+const peeredNamespaces = ['default', 'dialing']
+let peeringChecks = 0
+
+/** In each of those namespaces, we export `shop`, and `mail` is a shared name for the peer's service. */
+async function usePeering(): Promise<void> {
+  peer = new AgentProcess(cluster.host(30), 'peer', ['-dev', '-datacenter=far'])
+  peer.program = old
+  endings.push(() => peer.kill())
+  await peer.start()
+  await client.put('/v1/namespace', { Name: 'dialing', Production: true })
+  for (const name of peeredNamespaces) {
+    const ours = { agent: client, api: `/ns/${name}/v1/peering`, PeerName: 'far' }
+    const theirs = { agent: peer, api: '/v1/peering', PeerName: `near-${name}` }
+    const [acceptor, dialer] = name === 'dialing' ? [theirs, ours] : [ours, theirs]
+    await eventually(`${name} is peered`, async () => {
+      const { json } = await send(acceptor.agent, `POST ${acceptor.api}/token`, {
+        PeerName: acceptor.PeerName,
+      })
+      const body = { PeerName: dialer.PeerName, ...json }
+      return (await send(dialer.agent, `POST ${dialer.api}/establish`, body)).status === 200
+    })
+    await peer.put(`/v1/peering/near-${name}`, { Exports: ['mail'] })
+    await client.put(`${ours.api}/far`, { Exports: ['shop'], SharedNames: ['mail'] })
+  }
+  await expectPeering()
+}
+
+/** Imports outlive a link, so only a change that crosses it shows that it works. */
+async function expectPeering(): Promise<void> {
+  const Address = `10.0.0.${++peeringChecks}`
+  const moved = (Service: string): object => ({ Node: 'exported', Address, Service: { Service } })
+  await peer.put('/v1/catalog/register', moved('mail'))
+  for (const name of peeredNamespaces) {
+    await eventually('the write', () => client.put(`/ns/${name}/v1/catalog/register`, moved('shop')))
+    await becomes(() => dig(client, `mail.service.${name}.ns.consul`), Address)
+    await becomes(() => dig(peer, `shop.service.near-${name}.peer.consul`), Address)
+  }
+  expect(await client.get('/v1/namespace/dialing')).toMatchObject({ Production: true })
 }
 
 async function backupOfNewestLevel(): Promise<Buffer> {
@@ -313,6 +354,7 @@ test('a server is upgraded and goes back, then all agents are upgraded and the l
   await useFeatures(second, 'under-new')
   await useLevel5(second, 'under-new')
   await useNamespace('under-new')
+  await usePeering()
   await saveAndRestore(client)
   await replace(first, old)
 
@@ -321,6 +363,7 @@ test('a server is upgraded and goes back, then all agents are upgraded and the l
   await lead(last)
   await useFeatures(first, 'under-old')
   await useNamespace('under-old')
+  await expectPeering()
   const olderBackup = await save(last)
   await replace(second, proconsul)
   await expectLevel(lastReleaseLevel)
@@ -330,10 +373,12 @@ test('a server is upgraded and goes back, then all agents are upgraded and the l
   await replaceClient(proconsul)
   await Promise.all([expectFeatures('under-new'), expectLevel5('under-new'), expectFeatures('under-old')])
   await Promise.all(['under-new', 'under-old'].map(expectNamespace))
+  await expectPeering()
 
   await restore(0, byRequest(client, olderBackup))
   await expectLevel(newestLevel)
   await Promise.all(['under-new', 'under-old'].map(expectNamespace))
+  await expectPeering()
   expect(await tryLevel9('risen')).toEqual([200, 200])
   await expectAgreement()
 })
@@ -368,11 +413,12 @@ test(
     for (const server of others) await replace(server, proconsul)
     await expectAllWith(proconsul)
     await useNamespace('held')
-    expect(await tryLevel9('refused')).toEqual([500, 500])
+    await usePeering()
     writers.start()
     for (const server of cluster.servers) await replace(server, old)
     await expectAllWith(old)
     await expectNamespace('held')
+    await expectPeering()
   },
 )
 
@@ -401,6 +447,9 @@ test(
     await replace(last, old)
     await expectLevel(4)
 
+    await reloadWith({ format_level: 8 }, 8)
+    await lead(first)
+    expect(await tryLevel9('refused')).toEqual([500, 500])
     await reloadWith({}, lastReleaseLevel)
     await useLevel5(first, 'shop')
     await replace(last, proconsul)

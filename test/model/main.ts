@@ -6,7 +6,7 @@
  *     --simulated       on simulated agents: faster and repeatable, but without mesh, datacenters and threads
  *     --acl             with access control
  *     --threads         servers have threads for HTTP, and are read over HTTPS
- *     --release=0.9.0   run that release instead of the sources
+ *     --release=0.10.0  run that release instead of the sources
  *     --patience=30     seconds for which a reader may disagree once things are quiet
  *     --keep-going      report every difference, and shrink none
  *     --replay=FILE     run the plan that a failed run has saved
@@ -100,7 +100,7 @@ async function simulatedAgents(): Promise<BackEnd> {
   const { release = 'current' } = values
   if (topic.needs) refuse(`--topic=${values.topic} needs ${topic.needs}`)
   if (values.threads) refuse('--threads needs threads and TLS')
-  if (release !== 'current' && release !== '0.9.0') refuse(`--release=${release} needs real processes`)
+  if (release !== 'current' && release !== lastRelease) refuse(`--release=${release} needs real processes`)
   const folder = mkdtempSync(join(tmpdir(), 'proconsul-model-'))
   const bundles = await buildBundles(folder, {
     releases: topic.isAlwaysSimulated ? [release, lastRelease] : [release],

@@ -11,7 +11,7 @@ import { bytesOf, expectAnswers, jsonOf, replay, saved, unpackInto } from './rec
 
 const net = await claimNet()
 
-describe.each(['0.9.0'])('the namespaces of %s', (release) => {
+describe.each(['0.9.0', '0.10.0'])('the namespaces of %s', (release) => {
   function unpack(name: string): string {
     const folder = memoryFolder('old-namespaces-')
     onTestFinished(() => rmSync(folder, { recursive: true, force: true }))

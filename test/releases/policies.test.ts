@@ -10,7 +10,7 @@ import { seededRandom } from '../../src/base/random.ts'
 import { PolicyCompiler } from '../../src/features/acl/tokens/policy-compiler.ts'
 import { authorizerIn, type Authorizer, type Resource } from '../../src/ports/access.ts'
 import { isFull } from '../support/full.ts'
-import { oldSources, type Release } from '../support/old-release.ts'
+import { lastRelease, oldSources, type Release } from '../support/old-release.ts'
 
 async function codeOf(
   release: Release,
@@ -134,6 +134,7 @@ test.for(compilers)(
 test.for([
   ['0.8.0', old],
   ['0.9.0', withBlocks],
+  [lastRelease, await codeOf(lastRelease)],
 ] as const)('every policy that %s accepts can still be saved', ([, release]) => {
   const isSaved = (read: typeof readPolicy, text: string): boolean => {
     try {

@@ -2,7 +2,7 @@
  * Writes the data directories that later releases must open: runs an older release, has it write every kind of command
  * and record, and packs what is on its disk into a folder with its name, with what it answered itself.
  *
- *     node scripts/run.mjs test/releases/record.ts 0.9.0
+ *     node scripts/run.mjs test/releases/record.ts 0.10.0
  */
 import { execFileSync } from 'node:child_process'
 import { generateKeyPairSync } from 'node:crypto'
@@ -27,6 +27,15 @@ import {
 import { writeLevel7 } from './record-level-7.ts'
 import { writeConfirmedRemoval, writeLocalFiles, writePendingRemovals } from './record-local-files.ts'
 import { clientAnswers, serverAnswers, writeNamespaces } from './record-namespaces.ts'
+import {
+  claimPeeredNet,
+  importingHost,
+  peeredAgents,
+  peeredAnswers,
+  sharedNameAnswers,
+  writePeerings,
+} from './record-peering.ts'
+import { portsOf, sidecarFlags, untilPortsSaved } from './record-ports.ts'
 
 const release = process.argv[2] as Release
 const program = oldRelease(release)
@@ -48,6 +57,7 @@ const isBefore060 = isBefore050 || release === '0.5.0'
 const isBefore070 = isBefore060 || release === '0.6.0'
 const isBefore080 = isBefore070 || release === '0.7.0'
 const isBefore090 = isBefore080 || release === '0.8.0'
+const isBefore0100 = isBefore090 || release === '0.9.0'
 /** Since 0.5.0, a server begins at format level 4. */
 const levelFile = join(folder, 'level.hcl')
 const agents: AgentProcess[] = []
@@ -443,9 +453,40 @@ async function recordNamespaces(): Promise<void> {
   pack('dev-host')
 }
 
+async function recordPeerings(): Promise<void> {
+  await claimPeeredNet()
+  const acceptor = agent(peeredAgents.acceptor.host, 'acceptor', peeredAgents.acceptor.flags)
+  const dialer = agent(peeredAgents.dialer.host, 'dialer', peeredAgents.dialer.flags)
+  const client = agent(importingHost, 'importing-host', [`-retry-join=${dialer.host}`])
+  const all = [acceptor, dialer, client]
+  for (const each of all) await each.start()
+  writeJson('unused-token.json', { PeeringToken: await writePeerings({ acceptor, dialer }) })
+  writeJson('importing-host.json', await sharedNameAnswers(client))
+  for (const server of [acceptor, dialer]) {
+    writeJson(`${server.name}.json`, await peeredAnswers({ acceptor, dialer }, server))
+    await save(server, server.name)
+  }
+  await Promise.all(all.map((each) => each.kill()))
+  for (const { name } of all) pack(name)
+}
+
+async function recordPorts(): Promise<void> {
+  const [host, names] = ['127.0.44.13', ['cart', 'shop']]
+  const server = agent(host, 'ports', ['-server', '-bootstrap-expect=1', ...sidecarFlags(host, names)])
+  await server.start()
+  writeJson('ports.json', await portsOf(server, names))
+  await untilPortsSaved(server, names)
+  await server.kill()
+  pack('ports')
+}
+
 // The log in this folder comes from `record-log.ts`.
 mkdirSync(target, { recursive: true })
 try {
+  if (!isBefore0100) {
+    await recordPeerings()
+    await recordPorts()
+  }
   if (!isBefore090) await recordNamespaces()
   await recordServers()
   await recordClient()

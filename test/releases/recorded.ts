@@ -34,10 +34,14 @@ export async function saved(release: string, name: string): Promise<Saved> {
 }
 
 /** Goes through snapshot and log as a starting server does. `seen` gets each entry, with the state after it. */
-export async function replay(dataDir: string, seen: (entry: Entry, state: Stores) => void): Promise<void> {
+export async function replay(
+  dataDir: string,
+  seen: (entry: Entry, state: Stores) => void,
+  datacenter = 'dc1',
+): Promise<void> {
   const raft = join(dataDir, 'raft')
   const node = readFileSync(join(dataDir, 'node-id'), 'utf8').trim()
-  const log = new DiskLog(raft, { node, cluster: 'dc1' })
+  const log = new DiskLog(raft, { node, cluster: datacenter })
   const snapshots = new FileSnapshotStore(join(raft, 'snapshots'), silentLogger)
   const { lastIndex } = await log.open()
   const state = new Stores(newStore())

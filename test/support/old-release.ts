@@ -3,11 +3,21 @@ import { existsSync, mkdtempSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { buildBundle } from './build-bundle.ts'
 
-export type Release = '0.1.0' | '0.2.0' | '0.3.0' | '0.4.0' | '0.5.0' | '0.6.0' | '0.7.0' | '0.8.0' | '0.9.0'
+export type Release =
+  | '0.1.0'
+  | '0.2.0'
+  | '0.3.0'
+  | '0.4.0'
+  | '0.5.0'
+  | '0.6.0'
+  | '0.7.0'
+  | '0.8.0'
+  | '0.9.0'
+  | '0.10.0'
 
 /** The only release that runs beside this one. */
-export const lastRelease: Release = '0.9.0'
-export const lastReleaseLevel = 8
+export const lastRelease: Release = '0.10.0'
+export const lastReleaseLevel = 9
 
 const root = join(import.meta.dirname, '../..')
 

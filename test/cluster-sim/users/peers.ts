@@ -5,9 +5,8 @@
 import { Agent } from 'node:http'
 import { Dice } from '../../model/run/dice.ts'
 import { externalNode } from '../cluster/config.ts'
-import type { Host } from '../cluster/host.ts'
 import { describeReply, jsonOf, send, type Reply, type Sending } from '../cluster/http.ts'
-import type { Machine } from '../host/world.ts'
+import { lastRelease, type Machine } from '../host/world.ts'
 import type { Run } from '../run.ts'
 
 const partnerAddress = '10.4.0.1'
@@ -66,9 +65,7 @@ export class Peers {
   async setUp(): Promise<void> {
     const { cluster } = this.#run
     await cluster.insist('PUT /v1/namespace', { body: { Name: 'mirror' } })
-    // An agent of the last release cannot manage peerings.
-    const current = (host: Host): Host => (host.isOld ? this.#dice.pick(cluster.servers) : host)
-    const home: Side = { name: 'home', ask: (line, sending) => current(cluster.anyHost()).ask(line, sending) }
+    const home: Side = { name: 'home', ask: (line, sending) => cluster.anyHost().ask(line, sending) }
     const mirror: Side = {
       name: 'mirror',
       ask: (line, sending) => home.ask(line.replace(' /', ' /ns/mirror/'), sending),
@@ -138,7 +135,9 @@ export class Peers {
   }
 
   #startPartner(): Side {
-    const { world, release } = this.#run
+    const { world, settings } = this.#run
+    // Somebody else operates the partner, so it takes no part in an upgrade.
+    const release = settings.oldRelease === 'none' ? this.#run.release : lastRelease
     const machine = (this.#partner = world.addMachine(partnerAddress))
     const addresses = { bind_addr: partnerAddress, client_addr: partnerAddress, ports: { serf_wan: -1 } }
     const config = {

@@ -1,4 +1,4 @@
-/** Three servers with HTTP threads, a client agent, and a datacenter of the last release. The tests build on each other. */
+/** Three servers with HTTP threads, a client agent, and a datacenter of 0.8.0. The tests build on each other. */
 import { rmSync, writeFileSync } from 'node:fs'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { AgentProcess, run } from '../../support/agent-process.ts'
