@@ -3,16 +3,17 @@ import { once } from 'node:events'
 import { createServer, type AddressInfo } from 'node:net'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { AgentOptions, AgentSettings, EmbeddedAgent } from './index.ts'
-import type { AgentConfig } from './config/config.ts'
-import { thisHost } from './config/host.ts'
+import { advertisesStandIn, type AgentConfig } from './config/config.ts'
+import { thisHost, type Host } from './config/host.ts'
+import { awaitAddress } from './boot/address-wait.ts'
 import { openNodeId } from './boot/identity.ts'
-import { loadConfig } from './config/load.ts'
+import { loadConfig, type Loaded } from './config/load.ts'
 import { schema } from './features/features.ts'
 import { ApiClient } from './api/client/client.ts'
 import { isFailure } from './base/failure.ts'
 import { formatAddress } from './base/net/address.ts'
 import { startAgent, type RunningAgent } from './boot/start.ts'
-import { openLog } from './log/log.ts'
+import { openLog, type AgentLog } from './log/log.ts'
 
 /** Another process may take a free port before the agent does. */
 const attemptsMax = 5
@@ -36,11 +37,16 @@ async function start(
   { log: write = () => {} }: AgentOptions,
 ): Promise<EmbeddedAgent> {
   const argv = ['-hcl', JSON.stringify(settings), ...flags]
-  const { config: loaded, warnings, problems } = loadConfig(argv, thisHost(), schema)
+  const load = (host: Host): Loaded => loadConfig(argv, host, schema)
+  const logOf = ({ logLevel: level, areaLogLevels: areaLevels, logJson: json }: AgentConfig): AgentLog =>
+    openLog({ levels: { level, areaLevels }, json, isColored: false, write, copies: [] })
+  let atStart = load(thisHost())
+  if (atStart.config && advertisesStandIn(atStart.config))
+    atStart = await awaitAddress(atStart.config, { log: logOf(atStart.config), load })
+  const { config: loaded, warnings, problems } = atStart
   if (!loaded) throw new Error(`the agent was not started: ${problems.join('; ')}`)
   const config = { ...loaded, nodeId: await openNodeId(loaded) }
-  const levels = { level: config.logLevel, areaLevels: config.areaLogLevels }
-  const log = openLog({ levels, json: config.logJson, isColored: false, write, copies: [] })
+  const log = logOf(config)
   for (const warning of warnings) log.warn(warning)
   // An embedded agent has no configuration files to reload.
   const agent = await startAgent(config, log, async () => {})

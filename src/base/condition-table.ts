@@ -65,6 +65,14 @@ export const conditionTable = {
     'Check the network to the server port (8300), including its MTU, and the load and disks of the servers. `operator raft transfer-leader` moves writes to another server',
     { followsOutage: true },
   ),
+  'address-lost': action(
+    'The host no longer has the address that the agent binds or advertises, for example after a new DHCP lease. The agent keeps running, and keeps that address',
+    'Restore the address, or [restart the agent](booting.md) with the new one',
+  ),
+  'host-changed': notice(
+    'Since the agent started, the host has got another name, its first address, or one that an address template selects. The agent keeps what it found at its start',
+    '[Restart the agent](booting.md), and start it later in the boot',
+  ),
   'cache-not-saved': notice(
     'A client agent cannot save its cache, so it would restart with an empty one',
     'Free up disk space',

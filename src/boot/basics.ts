@@ -3,6 +3,7 @@ import { Lifecycle } from '../agent/lifecycle.ts'
 import { openNetwork, type Network } from '../agent/network.ts'
 import type { CurrentConfig } from '../agent/reconfigure.ts'
 import { systemClock as clock } from '../agent/system-clock.ts'
+import { HostWatch } from '../agent/telemetry/host-watch.ts'
 import { watchResources, type Resources } from '../agent/telemetry/resources.ts'
 import { startTelemetry } from '../agent/telemetry/start.ts'
 import type { Telemetry } from '../agent/telemetry/telemetry.ts'
@@ -13,6 +14,7 @@ import { checkNodeInternals } from '../base/node-internals/check.ts'
 import { seededRandom } from '../base/random.ts'
 import type { Shutdown } from '../base/shutdown.ts'
 import type { AgentConfig } from '../config/config.ts'
+import { thisHost } from '../config/host.ts'
 import type { Limits } from '../config/limits.ts'
 import { features, metricTable } from '../features/features.ts'
 import { AgentFollowMonitor } from '../follow/monitor.ts'
@@ -57,6 +59,8 @@ export async function openBasics({ config, log, reload }: Launch, shutdown: Shut
   const lifecycle = new Lifecycle(shutdown, tools)
   for (const warning of checkNodeInternals()) log.warn(warning)
   const resources = watchResources(config, tools, shutdown)
+  const hostWatch = new HostWatch(config, thisHost, clock)
+  resources.conditions.add(() => hostWatch.conditions())
   const refusals = new Refusals(tools)
   resources.conditions.add(() => refusals.conditions())
   return {

@@ -12,7 +12,7 @@ import type { Role, RoleParts } from './role.ts'
 import { serverApiOpener } from './server-api.ts'
 
 // The command line reaches a server's files through this module.
-export { recoverNodeId } from '../server/raft-group/origin.ts'
+export { firstNameOf, recoverNodeId } from '../server/raft-group/origin.ts'
 export { readRemains, writePeersFile } from '../server/raft-group/recovery.ts'
 
 export async function openServerRole({ basics, features }: RoleParts, shutdown: Shutdown): Promise<Role> {

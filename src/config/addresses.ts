@@ -77,6 +77,9 @@ export function oneAddress(text: string | undefined, resolver: Resolver, key: st
     return undefined
   }
   warnOfEmptyParts(choice, resolver, key)
+  // `GetPrivateIP` prefers the interface with the default route.
+  if (text.includes('{{') && resolver.host.defaultRoute === undefined)
+    resolver.hostReadings.push({ kind: 'routeless', key, template: text, ip: choice.ip })
   return choice.ip
 }
 
@@ -86,6 +89,17 @@ export function warnOfEmptyParts({ emptyParts }: FromTemplate, { warnings }: Res
       `${key}: ${part} selects no address on this host and is ignored; correct it, or restart the agent when that address exists`,
     )
   }
+}
+
+/** The address may appear later, as docker0 does when Docker's daemon starts. */
+export function warnOfListenerGaps(
+  found: FromTemplate & { readonly template: string; readonly ips: readonly string[] },
+  resolver: Resolver,
+  key: string,
+): void {
+  const { template, ips, emptyParts } = found
+  warnOfEmptyParts(found, resolver, key)
+  if (emptyParts.length > 0) resolver.hostReadings.push({ kind: 'partial', key, template, ips })
 }
 
 /** Reads any number of addresses, templates and `unix://PATH`, separated by spaces. */
@@ -142,6 +156,16 @@ export function chooseAdvertised(bindHost: string, host: Host): Choice {
     `${finding} Please configure one with 'bind' and/or 'advertise', ` +
     `such as -bind=${example.ip}. This host has ${describe(reachable)}`
   return { problem }
+}
+
+/**
+ * Whether the host has no address of this family at which another host could reach it. Containers may start before DHCP
+ * has answered, so their bridge counts only if it has the default route.
+ */
+export function lacksNetwork(bindHost: string, host: Host): boolean {
+  return candidates(host, (ip) => isIPv4(ip) === isIPv4(bindHost)).every(
+    (address) => isOnContainerBridge(address) && address.on !== host.defaultRoute,
+  )
 }
 
 function candidates(host: Host, ofFamily: (ip: string) => boolean): HostAddress[] {

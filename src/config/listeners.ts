@@ -1,6 +1,13 @@
 /** Settings for the addresses and ports that this agent listens on and advertises. */
 import { isAnyAddress } from '../base/net/address.ts'
-import { chooseAdvertised, isSocket, oneAddress, readAddresses, warnOfEmptyParts } from './addresses.ts'
+import {
+  chooseAdvertised,
+  isSocket,
+  lacksNetwork,
+  oneAddress,
+  readAddresses,
+  warnOfListenerGaps,
+} from './addresses.ts'
 import type { Resolver } from './resolver.ts'
 import { rule, setting, type Setting } from './setting.ts'
 
@@ -190,9 +197,13 @@ function advertised(text: string | undefined, resolver: Resolver, key: string): 
   }
   if (text || !isAnyAddress(bound)) return bound
   const choice = chooseAdvertised(bound, resolver.host)
-  if ('ip' in choice) return choice.ip
-  resolver.problems.push(choice.problem)
-  return bound
+  if ('problem' in choice) {
+    resolver.problems.push(choice.problem)
+    return bound
+  }
+  if (lacksNetwork(bound, resolver.host))
+    resolver.hostReadings.push({ kind: 'stand-in', bindHost: bound, ip: choice.ip })
+  return choice.ip
 }
 
 function advertisedToWan(text: string | undefined, resolver: Resolver, key: string): string {
@@ -217,7 +228,7 @@ const withoutSockets = (all: readonly string[]): readonly string[] => all.filter
 function listenersIn(text: string, resolver: Resolver, key: string): readonly string[] {
   const found = readAddresses(text, resolver.host)
   if ('ips' in found && found.ips.length > 0) {
-    warnOfEmptyParts(found, resolver, key)
+    warnOfListenerGaps({ ...found, template: text }, resolver, key)
     return found.ips
   }
   const problem = 'problem' in found ? found.problem : `${text} matches no address on this host`

@@ -97,7 +97,7 @@ export const nodeSettings = {
   ui,
   nodeName: setting('node_name', {
     kind: 'text',
-    default: ({ host }: Resolver) => host.name,
+    default: hostName,
     defaultMeans: 'the host name',
     flag: 'node',
     value: 'NAME',
@@ -164,6 +164,11 @@ export const processSettings = {
     example: '"/run/proconsul/agent.pid"',
     debug: 'PidFile',
   }),
+}
+
+function hostName({ host: { name }, hostReadings }: Resolver): string {
+  hostReadings.push({ kind: 'name', name })
+  return name
 }
 
 function nodeName(name: string, { problems, warnings }: Resolver): string {

@@ -1,6 +1,6 @@
 /** Resolves all fields of the configuration, and checks the rules that concern several sections. */
 import { formatAddress } from '../base/net/address.ts'
-import { schemaKey, type AgentConfig } from './config.ts'
+import { hostReadingsKey, schemaKey, type AgentConfig } from './config.ts'
 import { dangersOf } from './exposure.ts'
 import { asksNothing } from './foreign-settings.ts'
 import type { Resolver } from './resolver.ts'
@@ -9,7 +9,8 @@ import { checkTls } from './tls.ts'
 /** Adds problems and warnings to `resolver`. The result is only valid if there are no problems. */
 export function resolveConfig(resolver: Resolver): AgentConfig {
   const { schema } = resolver.choices
-  const config = { ...resolver.get(schema.fields), [schemaKey]: schema } as AgentConfig
+  const fields = { ...resolver.get(schema.fields), [schemaKey]: schema } as AgentConfig
+  const config = { ...fields, [hostReadingsKey]: resolver.hostReadings }
   checkTls(resolver, config)
   checkPorts(resolver, config)
   warnOfOtherRole(resolver, config)

@@ -1,6 +1,7 @@
 /** Turns the given values into those of the configuration, each field once and on demand. */
 import type { Choices } from './choices.ts'
 import type { Host } from './host.ts'
+import type { HostReading } from './host-readings.ts'
 import { isField, type Field, type Resolved, type Section, type Setting } from './setting.ts'
 import type { Kind, ValueOf } from './values.ts'
 
@@ -13,6 +14,7 @@ export class Resolver {
   /** Errors that prevent the agent from starting. Resolved values are only valid if there are none. */
   readonly problems: string[]
   readonly warnings: string[]
+  readonly hostReadings: HostReading[] = []
   readonly #resolved: Map<Field, unknown>
 
   /** The fields in `fixed` have these values, whatever the choices say. */

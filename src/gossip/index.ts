@@ -1,5 +1,6 @@
 export { lanTiming, localTiming, wanTiming } from './core/timing.ts'
 export { digestOf, openKeyring, type Keyring } from './driver/keyring.ts'
+export { readKnownMembers } from './driver/known-members.ts'
 export { startPool } from './driver/pool.ts'
 export type {
   QueryHandler,

@@ -33,6 +33,7 @@ const titles = [
   [/^peering-port-closed$/, 'ofPeeringPort'],
   [/^shared-name-conflict$/, 'ofSharedNameConflict'],
   [/^shared-name-empty$/, 'ofSharedNameEmpty'],
+  [/^(?:address-lost|host-changed)$/, 'ofChangedHost'],
   [/^proxy-/, 'ofProxy'],
   [/^docker-/, 'ofEngine'],
   [/^kubernetes-/, 'ofKubernetes'],

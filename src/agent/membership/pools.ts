@@ -163,7 +163,7 @@ async function openWanPool(
   )
 }
 
-function snapshotFile({ dataDir }: AgentConfig, name: 'local' | 'remote'): string | undefined {
+export function snapshotFile({ dataDir }: AgentConfig, name: 'local' | 'remote'): string | undefined {
   return dataDir === undefined ? undefined : join(dataDir, 'serf', `${name}.snapshot`)
 }
 

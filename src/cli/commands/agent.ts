@@ -1,15 +1,15 @@
-import type { AgentConfig } from '../../config/config.ts'
+import { advertisesStandIn, type AgentConfig } from '../../config/config.ts'
 import { recommendationsFor } from '../../config/exposure.ts'
-import { thisHost } from '../../config/host.ts'
+import { thisHost, type Host } from '../../config/host.ts'
 import { openNodeId } from '../../boot/identity.ts'
-import { agentFlagsOf, loadConfig } from '../../config/load.ts'
+import { agentFlagsOf, loadConfig, type Loaded } from '../../config/load.ts'
 import { schema } from '../../features/features.ts'
 import { isFailure } from '../../base/failure.ts'
 import { runAgent } from '../agent/agent-run.ts'
 import { banner } from '../agent/banner.ts'
 import type { Command } from '../command.ts'
 import { LogFile } from '../../log/log-file.ts'
-import { openLog, type TakeLine } from '../../log/log.ts'
+import { openLog, type AgentLog, type TakeLine } from '../../log/log.ts'
 import { CliError } from '../cli-error.ts'
 import { Reloader } from '../agent/reloader.ts'
 import { openSyslog } from '../../log/syslog.ts'
@@ -28,23 +28,18 @@ export const agent: Command = {
     flags: { 'Flags of this command': agentFlagsOf(schema) },
   },
   async run(argv, cli) {
-    const atStart = loadConfig(argv, thisHost(), schema)
-    const { config, warnings, problems, help } = atStart
-    if (help) return 'help'
-    if (!config) throw refuse(problems, cli)
-    const identified = { ...config, nodeId: await identify(config) }
-    const { logLevel: level, areaLogLevels: areaLevels, logJson: json } = config
+    const load = (host: Host): Loaded => loadConfig(argv, host, schema)
+    const first = load(thisHost())
+    if (first.help) return 'help'
+    const prepared = await Promise.race([prepare(first, load, cli), ...stopsOfWait(first, cli)])
+    if (typeof prepared === 'string') return 1
+    const { atStart, config, nodeId } = prepared
+    const identified = { ...config, nodeId }
     // Programs that read the log as JSON, line by line, cannot parse the banner.
-    if (!json) cli.print(banner(identified))
+    if (!config.logJson) cli.print(banner(identified))
     const copies = [...openLogFile(config.logFile, cli), ...connectSyslog(config.syslog, cli)]
-    const log = openLog({
-      levels: { level, areaLevels },
-      json,
-      isColored: cli.color,
-      write: (line) => cli.print(line),
-      copies,
-    })
-    for (const warning of warnings) log.warn(warning)
+    const log = openAgentLog(config, cli, copies)
+    for (const warning of atStart.warnings) log.warn(warning)
     for (const recommendation of recommendationsFor(config)) log.info(recommendation)
     const reloader = new Reloader({
       log,
@@ -60,6 +55,40 @@ export const agent: Command = {
   },
 }
 
+interface Prepared {
+  readonly atStart: Loaded
+  readonly config: AgentConfig
+  readonly nodeId: string
+}
+
+/** Waits for the host's address if the agent needs one, and settles the node ID. */
+async function prepare(first: Loaded, load: (host: Host) => Loaded, cli: CliEnvironment): Promise<Prepared> {
+  let atStart = first
+  if (first.config && advertisesStandIn(first.config)) {
+    const { awaitAddress } = await import('../../boot/address-wait.ts')
+    // The directory of `log_file` may be the data directory, which does not exist before the node ID.
+    const log = openAgentLog(first.config, cli, [])
+    atStart = await awaitAddress(first.config, { log, load }).catch(refuseStart)
+  }
+  const { config, problems } = atStart
+  if (!config) throw refuse(problems, cli)
+  return { atStart, config, nodeId: await identify(config) }
+}
+
+/** The signals that end a wait for an address. The first process of a container ignores those that it does not handle. */
+function stopsOfWait({ config }: Loaded, cli: CliEnvironment): readonly Promise<string>[] {
+  if (!config || !advertisesStandIn(config)) return []
+  // The files are read again after the wait anyway.
+  cli.onSignal('SIGHUP', () => {})
+  return [cli.nextStop(), new Promise((resolve) => cli.onSignal('SIGUSR2', () => resolve('SIGUSR2')))]
+}
+
+function openAgentLog(config: AgentConfig, cli: CliEnvironment, copies: TakeLine[]): AgentLog {
+  const { logLevel: level, areaLogLevels: areaLevels, logJson: json } = config
+  const write = (line: string): void => cli.print(line)
+  return openLog({ levels: { level, areaLevels }, json, isColored: cli.color, write, copies })
+}
+
 /** One line for each problem, formatted like Consul's. */
 function refuse(problems: readonly string[], { program }: CliEnvironment): CliError {
   const lines = problems.map((problem) => `==> ${problem}`)
@@ -68,13 +97,10 @@ function refuse(problems: readonly string[], { program }: CliEnvironment): CliEr
   )
 }
 
-async function identify(config: AgentConfig): Promise<string> {
-  try {
-    return await openNodeId(config)
-  } catch (error) {
-    if (isFailure(error, 'agent.cannot-start')) throw new CliError(`==> ${error.message}`)
-    throw error
-  }
+const identify = (config: AgentConfig): Promise<string> => openNodeId(config).catch(refuseStart)
+
+function refuseStart(error: unknown): never {
+  throw isFailure(error, 'agent.cannot-start') ? new CliError(`==> ${error.message}`) : error
 }
 
 /** A server that has lost its voting record restarts with a new ID, unless the configuration sets the ID. */

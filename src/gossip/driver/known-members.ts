@@ -163,6 +163,14 @@ export class KnownMembers {
   }
 }
 
+/** Name and `host:port` of each member that a start would contact. Changes nothing, and rejects if the file cannot be read. */
+export async function readKnownMembers(
+  path: string,
+  rejoinAfterLeave: boolean,
+): Promise<ReadonlyMap<string, string>> {
+  return replay(await readFile(path, 'utf8'), rejoinAfterLeave).alive
+}
+
 function clockLine(clocks: Clocks, kind: keyof Clocks): string {
   return `${clockWords[kind]}: ${clocks[kind]}\n`
 }

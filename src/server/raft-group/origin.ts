@@ -32,6 +32,10 @@ function recorded({ dataDir }: AgentConfig, nodeId: string): Origin | undefined 
   }
 }
 
+/** The name that this server had at its first start, if that is known. */
+export const firstNameOf = (config: AgentConfig, nodeId: string): string | undefined =>
+  recorded(config, nodeId)?.node
+
 /** Call once the log is open. A full disk must not prevent the start, so the next one tries again. */
 export async function recordOrigin(config: AgentConfig, id: string, log: Logger): Promise<void> {
   if (config.dataDir === undefined || recorded(config, id)) return

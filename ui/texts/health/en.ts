@@ -190,6 +190,7 @@ export const texts = {
   ofMissingState: 'A server is waiting for the cluster state',
   ofDescriptors: 'An agent is refusing connections',
   ofWriting: 'An agent cannot write its files',
+  ofChangedHost: 'The name or addresses of the host have changed',
   ofEngine: 'The container engine cannot be reached',
   ofKubernetes: 'The Kubernetes sync needs attention',
   ofChecks: 'Some checks are not running correctly',

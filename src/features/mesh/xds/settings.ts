@@ -1,6 +1,6 @@
 /** The gRPC ports. Release 0.3.0 accepted any value in these settings, so an invalid value logs a warning and opens no port. */
 import { formatAddress } from '../../../base/net/address.ts'
-import { isLoopback, isSocket, readAddresses, warnOfEmptyParts } from '../../../config/addresses.ts'
+import { isLoopback, isSocket, readAddresses, warnOfListenerGaps } from '../../../config/addresses.ts'
 import type { AgentConfig } from '../../../config/config.ts'
 import { needsToken } from '../../../config/exposure.ts'
 import { featureSettings, settingsOf } from '../../../config/feature-settings.ts'
@@ -121,12 +121,12 @@ function portOf(
   if (port > 65_535 || !Number.isInteger(port))
     return closed(`${settings.port.key} cannot be ${port}. Must be between 1 and 65535`)
   const text = resolver.given(settings.addresses) ?? ''
-  const found =
-    typeof text === 'string' ? readAddresses(text, resolver.host) : { problem: 'expected a string' }
+  if (typeof text !== 'string') return closed(`${settings.addresses.key}: expected a string`)
+  const found = readAddresses(text, resolver.host)
   if ('problem' in found) return closed(`${settings.addresses.key}: ${found.problem}`)
   const all = text === '' ? resolver.get(clientListeners).filter((each) => !isSocket(each)) : found.ips
   if (all.length === 0) return closed(`${settings.addresses.key} has no address of this host`)
-  warnOfEmptyParts(found, resolver, settings.addresses.key)
+  warnOfListenerGaps({ ...found, template: text }, resolver, settings.addresses.key)
   const files = all.filter(isSocket).map((socket) => socket.replace(/^unix:(\/\/)?/, ''))
   return { port, hosts: all.filter((each) => !isSocket(each)), files }
 }

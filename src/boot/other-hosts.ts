@@ -1,0 +1,102 @@
+/** Runs before `startAgent`: finds out from its settings and its data whether an agent has other hosts to reach. */
+import { isIP } from 'node:net'
+import { snapshotFile } from '../agent/membership/pools.ts'
+import type { Clock } from '../base/clock.ts'
+import type { Lookup } from '../base/dial/lookup.ts'
+import { isAnyAddress, parseAddress } from '../base/net/address.ts'
+import { withTimeout } from '../base/timeout.ts'
+import { isLoopback } from '../config/addresses.ts'
+import { isCloudSearch } from '../config/clouds.ts'
+import type { AgentConfig } from '../config/config.ts'
+import { allAddressesOf, isOnContainerBridge, type Host } from '../config/host.ts'
+import { contains, networkOf } from '../config/network.ts'
+import { readKnownMembers } from '../gossip/index.ts'
+
+/** An agent that this one would contact. */
+export interface Contact {
+  /** An IP address or a name. Undefined for a search in a cloud. */
+  readonly host: string | undefined
+  /** Where it is listed, for the log. */
+  readonly source: string
+}
+
+interface SavedRecord {
+  readonly address: string
+  readonly isOwn: boolean
+  readonly source: string
+}
+
+const lookupMsMax = 3_000
+
+/** Join addresses may have the form `NODE/HOST:PORT`. */
+const hostOf = (address: string): string =>
+  parseAddress(address.slice(address.lastIndexOf('/') + 1), 0)?.host ?? address
+
+/** Omits all at an address that this agent had before. A laptop's data has the address from its last network. */
+export async function readContacts(config: AgentConfig): Promise<readonly Contact[]> {
+  const saved = await readSavedRecords(config)
+  const own = new Set(saved.filter(({ isOwn }) => isOwn).map(({ address }) => hostOf(address)))
+  const joining = (source: string, entries: readonly string[] = []): Contact[] =>
+    entries.map((entry) => ({ host: isCloudSearch(entry) ? undefined : hostOf(entry), source }))
+  return [
+    ...joining('retry_join', config.retryJoin),
+    ...joining('retry_join_wan', config.wan?.retryJoin),
+    ...saved.map(({ address, source }) => ({ host: hostOf(address), source })),
+  ].filter(({ host }) => host === undefined || !own.has(host))
+}
+
+/** Files that cannot be read count as empty. The start then repairs them, or says why it cannot. */
+async function readSavedRecords(config: AgentConfig): Promise<readonly SavedRecord[]> {
+  const { nodeName, datacenter, rejoinAfterLeave } = config
+  const group = await readRaftGroup(config).catch(() => undefined)
+  const ownNames = [nodeName, group?.firstName ?? nodeName].flatMap((name) => [name, `${name}.${datacenter}`])
+  const records = [...(group?.records ?? [])]
+  for (const pool of config.wan ? (['local', 'remote'] as const) : (['local'] as const)) {
+    const file = snapshotFile(config, pool)
+    const members = file === undefined ? [] : await readKnownMembers(file, rejoinAfterLeave).catch(() => [])
+    for (const [name, address] of members)
+      records.push({ address, isOwn: ownNames.includes(name), source: 'the saved members' })
+  }
+  return records
+}
+
+/** A server that lost its network before its power has saved no live member, but it still has its Raft group. */
+async function readRaftGroup(
+  config: AgentConfig,
+): Promise<{ readonly records: readonly SavedRecord[]; readonly firstName: string | undefined } | undefined> {
+  if (!config.server || config.dataDir === undefined) return undefined
+  const { firstNameOf, readRemains } = await import('./server-role.ts')
+  const { id: ownId, servers } = await readRemains(config.dataDir, config.datacenter)
+  return {
+    records: servers.map(({ id, address }) => ({ address, isOwn: id === ownId, source: 'the Raft group' })),
+    firstName: firstNameOf(config, ownId),
+  }
+}
+
+interface Surroundings {
+  readonly host: Host
+  readonly lookup: Lookup
+  readonly clock: Clock
+}
+
+/** The first contact that is neither this host nor one of its containers. */
+export async function findOtherHost(
+  contacts: readonly Contact[],
+  { host, lookup, clock }: Surroundings,
+): Promise<Contact | undefined> {
+  const bridges = allAddressesOf(host)
+    .filter(isOnContainerBridge)
+    .map(({ ip, bits }) => networkOf(ip, bits))
+  const isLocal = (ip: string): boolean =>
+    isLoopback(ip) || isAnyAddress(ip) || bridges.some((bridge) => contains(bridge, networkOf(ip)))
+  const isOther = async ({ host: name }: Contact): Promise<boolean> => {
+    if (name === undefined) return true
+    if (isIP(name) !== 0) return !isLocal(name)
+    if (name.toLowerCase() === host.name.toLowerCase()) return false
+    // Without a network, the names of other hosts do not resolve.
+    const found = await withTimeout(clock, lookupMsMax, lookup(name)).catch(() => undefined)
+    return !found?.every(isLocal)
+  }
+  const verdicts = await Promise.all(contacts.map(isOther))
+  return contacts[verdicts.indexOf(true)]
+}
