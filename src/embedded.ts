@@ -3,9 +3,9 @@ import { once } from 'node:events'
 import { createServer, type AddressInfo } from 'node:net'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { AgentOptions, AgentSettings, EmbeddedAgent } from './index.ts'
-import { advertisesStandIn, type AgentConfig } from './config/config.ts'
+import type { AgentConfig } from './config/config.ts'
 import { thisHost, type Host } from './config/host.ts'
-import { awaitAddress } from './boot/address-wait.ts'
+import { awaitHost } from './boot/host-wait.ts'
 import { openNodeId } from './boot/identity.ts'
 import { loadConfig, type Loaded } from './config/load.ts'
 import { schema } from './features/features.ts'
@@ -40,9 +40,8 @@ async function start(
   const load = (host: Host): Loaded => loadConfig(argv, host, schema)
   const logOf = ({ logLevel: level, areaLogLevels: areaLevels, logJson: json }: AgentConfig): AgentLog =>
     openLog({ levels: { level, areaLevels }, json, isColored: false, write, copies: [] })
-  let atStart = load(thisHost())
-  if (atStart.config && advertisesStandIn(atStart.config))
-    atStart = await awaitAddress(atStart.config, { log: logOf(atStart.config), load })
+  const first = load(thisHost())
+  const atStart = first.config ? await awaitHost(first, { log: logOf(first.config), load }) : first
   const { config: loaded, warnings, problems } = atStart
   if (!loaded) throw new Error(`the agent was not started: ${problems.join('; ')}`)
   const config = { ...loaded, nodeId: await openNodeId(loaded) }

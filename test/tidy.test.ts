@@ -76,7 +76,7 @@ const map: Readonly<Record<string, readonly string[]>> = {
     'src/api/filter/',
     'src/archive/',
     'src/boot/start.ts',
-    'src/boot/address-wait.ts',
+    'src/boot/host-wait.ts',
     'src/boot/identity.ts',
     'src/boot/server-role.ts',
     'src/config/',

@@ -45,16 +45,29 @@ export async function readContacts(config: AgentConfig): Promise<readonly Contac
   ].filter(({ host }) => host === undefined || !own.has(host))
 }
 
+/** Whether the agent has run before, but not under its present name. A leave does not erase that. */
+export async function hadOtherName(config: AgentConfig): Promise<boolean> {
+  const members = await readMembers(config, 'local', { rejoinAfterLeave: true })
+  return members.size > 0 && !members.has(config.nodeName)
+}
+
+async function readMembers(
+  config: AgentConfig,
+  pool: 'local' | 'remote',
+  { rejoinAfterLeave }: Pick<AgentConfig, 'rejoinAfterLeave'> = config,
+): Promise<ReadonlyMap<string, string>> {
+  const file = snapshotFile(config, pool)
+  return file === undefined ? new Map() : readKnownMembers(file, rejoinAfterLeave).catch(() => new Map())
+}
+
 /** Files that cannot be read count as empty. The start then repairs them, or says why it cannot. */
 async function readSavedRecords(config: AgentConfig): Promise<readonly SavedRecord[]> {
-  const { nodeName, datacenter, rejoinAfterLeave } = config
+  const { nodeName, datacenter } = config
   const group = await readRaftGroup(config).catch(() => undefined)
   const ownNames = [nodeName, group?.firstName ?? nodeName].flatMap((name) => [name, `${name}.${datacenter}`])
   const records = [...(group?.records ?? [])]
   for (const pool of config.wan ? (['local', 'remote'] as const) : (['local'] as const)) {
-    const file = snapshotFile(config, pool)
-    const members = file === undefined ? [] : await readKnownMembers(file, rejoinAfterLeave).catch(() => [])
-    for (const [name, address] of members)
+    for (const [name, address] of await readMembers(config, pool))
       records.push({ address, isOwn: ownNames.includes(name), source: 'the saved members' })
   }
   return records

@@ -21,6 +21,16 @@ export interface AgentConfig extends Resolved<typeof coreSettings> {
 export const advertisesStandIn = (config: AgentConfig): boolean =>
   config[hostReadingsKey].some(({ kind }) => kind === 'stand-in')
 
+/** Whether the node name is one that a host has until it gets its own. */
+export const hasPlaceholderName = (config: AgentConfig): boolean =>
+  config[hostReadingsKey].some(({ kind }) => kind === 'name') && placeholderNames.includes(config.nodeName)
+
+const placeholderNames = ['localhost', 'localhost.localdomain', '(none)']
+
+/** Whether the agent may have to wait for its host. */
+export const isHostUnready = (config: AgentConfig): boolean =>
+  advertisesStandIn(config) || hasPlaceholderName(config)
+
 /** The ACL settings that the core reads. The access control feature declares them. */
 interface AccessConfig {
   readonly enabled: boolean

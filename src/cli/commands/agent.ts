@@ -1,4 +1,4 @@
-import { advertisesStandIn, type AgentConfig } from '../../config/config.ts'
+import { isHostUnready, type AgentConfig } from '../../config/config.ts'
 import { recommendationsFor } from '../../config/exposure.ts'
 import { thisHost, type Host } from '../../config/host.ts'
 import { openNodeId } from '../../boot/identity.ts'
@@ -61,23 +61,23 @@ interface Prepared {
   readonly nodeId: string
 }
 
-/** Waits for the host's address if the agent needs one, and settles the node ID. */
+/** Waits for the host's address and name if the agent needs to, and settles the node ID. */
 async function prepare(first: Loaded, load: (host: Host) => Loaded, cli: CliEnvironment): Promise<Prepared> {
   let atStart = first
-  if (first.config && advertisesStandIn(first.config)) {
-    const { awaitAddress } = await import('../../boot/address-wait.ts')
+  if (first.config && isHostUnready(first.config)) {
+    const { awaitHost } = await import('../../boot/host-wait.ts')
     // The directory of `log_file` may be the data directory, which does not exist before the node ID.
     const log = openAgentLog(first.config, cli, [])
-    atStart = await awaitAddress(first.config, { log, load }).catch(refuseStart)
+    atStart = await awaitHost(first, { log, load }).catch(refuseStart)
   }
   const { config, problems } = atStart
   if (!config) throw refuse(problems, cli)
   return { atStart, config, nodeId: await identify(config) }
 }
 
-/** The signals that end a wait for an address. The first process of a container ignores those that it does not handle. */
+/** The signals that end a wait for the host. The first process of a container ignores those that it does not handle. */
 function stopsOfWait({ config }: Loaded, cli: CliEnvironment): readonly Promise<string>[] {
-  if (!config || !advertisesStandIn(config)) return []
+  if (!config || !isHostUnready(config)) return []
   // The files are read again after the wait anyway.
   cli.onSignal('SIGHUP', () => {})
   return [cli.nextStop(), new Promise((resolve) => cli.onSignal('SIGUSR2', () => resolve('SIGUSR2')))]

@@ -2,9 +2,8 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { awaitAddress } from '../../src/boot/address-wait.ts'
+import { awaitHost } from '../../src/boot/host-wait.ts'
 import { silentLogger } from '../../src/base/logger.ts'
-import { advertisesStandIn } from '../../src/config/config.ts'
 import type { Host, HostAddress } from '../../src/config/host.ts'
 import { loadConfig } from '../../src/config/load.ts'
 import { schema } from '../../src/features/features.ts'
@@ -39,7 +38,7 @@ async function writeGroup(dataDir: string, addresses: readonly string[]): Promis
   const entries = [
     { index: 1, term: 1, type: EntryType.configuration, data: encodeConfiguration({ servers }) },
   ]
-  await log.persist({ hard: { ...hard, term: 1 }, entries, commit: 1 })
+  await log.persist({ hard: { ...hard, term: 1 }, truncateFrom: undefined, entries, commit: 1 })
   await log.close()
 }
 
@@ -66,9 +65,7 @@ async function boot({ settings = {}, addresses = [], host: more, files = {}, gro
     }
     throw new Error('getaddrinfo EAI_AGAIN')
   }
-  const ending = advertisesStandIn(first.config!)
-    ? awaitAddress(first.config!, { log, load, clock, lookup, readHost: () => machine.host })
-    : Promise.resolve(first)
+  const ending = awaitHost(first, { log, load, clock, lookup, readHost: () => machine.host })
   const outcome = await Promise.race([waiting.promise, ending.then(({ config }) => config?.advertiseHost)])
   const end = async () => {
     let hasEnded = false
@@ -198,4 +195,41 @@ test('after two minutes it fails with the cause and the remedy', async () => {
   )
   expect(clock.nowMs()).toBeGreaterThanOrEqual(120_000)
   expect(clock.nowMs()).toBeLessThan(122_000)
+})
+
+describe('on a host named localhost, an agent', () => {
+  const unnamed = { addresses: [eth0], host: { name: 'localhost' } }
+  const known = ['alive: web-1 10.0.0.4:8301', 'alive: s1 10.0.0.9:8301']
+
+  test.each<[string, Case]>([
+    ['that lost its power', { files: members(...known) }],
+    ['that has left', { ...joins('10.0.0.9'), files: members(...known, 'leave') }],
+  ])('%s waits for its real name', async (_, given) => {
+    const { outcome, machine, end } = await boot({ ...unnamed, ...given })
+    expect(outcome).toContain('had another name than localhost')
+    machine.host = { ...machine.host, name: 'web-1' }
+    expect((await end()).config?.nodeName).toBe('web-1')
+  })
+
+  test('goes on waiting if the address comes first', async () => {
+    const { machine, clock, end } = await boot({ ...unnamed, addresses: [], files: members(...known) })
+    machine.host = { ...machine.host, addresses: [...lo, eth0] }
+    clock.after(30_000, () => (machine.host = { ...machine.host, name: 'web-1' }))
+    expect((await end()).config).toMatchObject({ nodeName: 'web-1', advertiseHost: '10.0.0.4' })
+  })
+
+  test('takes that name after two minutes', async () => {
+    const { clock, end } = await boot({ ...unnamed, files: members(...known) })
+    expect((await end()).config?.nodeName).toBe('localhost')
+    expect(clock.nowMs()).toBeGreaterThanOrEqual(120_000)
+  })
+
+  test.each<[string, Case]>([
+    ['at its first start', joins('10.0.0.9')],
+    ['that had this name before', { files: members('alive: localhost 10.0.0.4:8301', known[1]!) }],
+    ['without other hosts', { group: ['10.0.0.4:8300'], files: members(known[0]!) }],
+    ['with node_name', { settings: { node_name: 'localhost' }, files: members(...known) }],
+  ])('%s starts at once', async (_, given) => {
+    expect((await boot({ ...unnamed, ...given })).outcome).toBe('10.0.0.4')
+  })
 })
