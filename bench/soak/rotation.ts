@@ -4,7 +4,6 @@
  */
 import type { Substitution } from '../bundles.ts'
 
-const file = 'agent/client/server-choice.ts'
 const turnMs = 2 * 60_000
 const turnsPerWindow = 10
 /**
@@ -16,9 +15,13 @@ const offset = `Number(process.argv.includes('${oneTurnAhead}'))`
 
 export const fixedRotation: readonly Substitution[] = [
   [
-    file,
-    'candidates[random.below(candidates.length)]',
-    `candidates.toSorted((a, b) => a.address.localeCompare(b.address))[(Math.floor(Date.now() / ${turnMs}) + ${offset}) % ${turnsPerWindow} % candidates.length]`,
+    'agent/client/server-choice.ts',
+    'servers.toSorted((a, b) => compareText(weightOf(a), weightOf(b)))',
+    `servers.toSorted((a, b) => compareText(a.address, b.address)).map((_, at, all) => all[(at + (Math.floor(Date.now() / ${turnMs}) + ${offset}) % ${turnsPerWindow}) % all.length])`,
   ],
-  [file, 'this.#rebalanceMs * (1 + random.next() / 2)', `${turnMs} - Date.now() % ${turnMs}`],
+  [
+    'agent/client/rebalancer.ts',
+    'this.#reviewMs * (1 + random.next() / 2)',
+    `${turnMs} - Date.now() % ${turnMs}`,
+  ],
 ]

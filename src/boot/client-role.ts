@@ -13,8 +13,8 @@ import type { Basics } from './basics.ts'
 import { clientLayers } from './layers.ts'
 import type { NamespaceRole, Role, RoleParts } from './role.ts'
 
-/** How long a client agent uses one server, plus up to half as long again. */
-const rebalanceMs = 120_000
+/** With its jitter, and the time for which a lost server is avoided, a returning server has its share within three minutes. */
+const rebalanceMs = 100_000
 
 export async function openClientRole({ basics, features }: RoleParts, shutdown: Shutdown): Promise<Role> {
   const { config, tools, conditions, network } = basics

@@ -50,6 +50,7 @@ export async function openServerPort(parts: PortParts, shutdown: Shutdown): Prom
     commitOf({ raft, state: registry.state }),
   )
   forwarded.addTo(grpc)
+  shutdown.push(credentials.onChange(() => forwarded.askToReconnect()))
   const consulParts = { config, limits, credentials, registry, methods, certificates, pools, clock, log }
   const consul = new ConsulAgents(exactly(parts.answerConsul), consulParts)
   shutdown.push(async () => {

@@ -38,6 +38,8 @@ export function untilCaughtUp(here: ClassifiedHandler, parts: Parts, holdMs: num
     while (!isCaughtUp()) {
       for (const address of serversWithState(parts)) {
         const reply = await ask(parts.link, address, request)
+        if (reply?.stream && request.route.isReopened)
+          return { ...reply, stream: until(isCaughtUp, reply.stream) }
         if (reply) return reply
         if (isOver()) break
       }
@@ -52,6 +54,14 @@ export function untilCaughtUp(here: ClassifiedHandler, parts: Parts, holdMs: num
     // Two empty servers must not pass a request back and forth.
     if (request.headers[forwardedHeader]) return Promise.resolve(replyOf(failure('raft.no-leader')))
     return readElsewhere(request)
+  }
+}
+
+/** Agents keep their streams for as long as they can. This one would pass through two servers for ever. */
+async function* until(isCaughtUp: () => boolean, stream: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+  for await (const chunk of stream) {
+    yield chunk
+    if (isCaughtUp()) return
   }
 }
 

@@ -3,6 +3,7 @@ import { LinkLost } from '../../src/agent/link/index.ts'
 import { untilCaughtUp } from '../../src/server/until-caught-up.ts'
 import { failure } from '../../src/base/failure.ts'
 import { type ApiReply, type ApiRequest, apiRequest, replyOf } from '../../src/ports/request.ts'
+import { streamRequest } from '../../src/features/cache/protocol.ts'
 import { ManualClock } from '../support/manual-clock.ts'
 import { classified } from '../support/routes.ts'
 
@@ -46,7 +47,7 @@ function emptyServer(
     await clock.advanceUntil(() => text !== undefined)
     return text as string
   }
-  return { ask, clock, state, sent }
+  return { ask, handler, clock, state, sent }
 }
 
 test.each([
@@ -97,3 +98,21 @@ test.each(['/v1/status/leader', '/v1/status/peers?stale', '/v1/operator/raft/con
     expect(await emptyServer({ a: { reply: from('a') } }, 'a').ask(apiRequest('GET', target))).toBe('self')
   },
 )
+
+test("a cache's stream through this server ends when it has caught up, so that the agent opens it here", async () => {
+  let isReleased = false
+  async function* confirmations() {
+    try {
+      for (;;) yield Buffer.from('confirmed')
+    } finally {
+      isReleased = true
+    }
+  }
+  const { handler, state } = emptyServer({ a: { reply: { ...from(''), stream: confirmations() } } })
+  let chunks = 0
+  for await (const _ of (await handler(streamRequest({ subjects: [] }))).stream!) {
+    state.isCaughtUp = ++chunks >= 3
+    if (chunks > 3) break
+  }
+  expect([chunks, isReleased]).toEqual([3, true])
+})

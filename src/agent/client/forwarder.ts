@@ -2,11 +2,13 @@
  * Sends a request that a client agent cannot answer itself to a server. `ServerChoice` says which one, a
  * `Delivery` makes the attempts of one request, and `ServerMonitor` notices a server that keeps them waiting.
  */
+import type { Cancellation } from '../../base/cancellation.ts'
 import type { Clock } from '../../base/clock.ts'
 import { failure } from '../../base/failure.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Meter, Metrics } from '../../base/metrics.ts'
 import type { Random } from '../../base/random.ts'
+import { stopAll } from '../../base/stop.ts'
 import { ForwardingHealth, mayStamp, type AgentLink } from '../link/index.ts'
 import { type ApiReply, canTryAnotherServer, isLagging, replyOf } from '../../ports/request.ts'
 import { forCluster, needsLeader, type ClassifiedHandler, type ClassifiedRequest } from '../../ports/route.ts'
@@ -15,6 +17,7 @@ import { TokenBucket, type Rate } from '../token-bucket.ts'
 import type { ClusterChoice } from './cluster/choice.ts'
 import { Delivery, type DeliveryParts } from './delivery.ts'
 import { LeaderProbes } from './leader-probes.ts'
+import { Rebalancer, type OpenStream } from './rebalancer.ts'
 import { ServerChoice } from './server-choice.ts'
 import { ServerHealth } from './server-health.ts'
 import { ServerMonitor } from './server-monitor.ts'
@@ -35,7 +38,7 @@ interface ForwarderParts {
 interface ForwarderSettings {
   /** How long a request looks for a server before it fails (`rpc_hold_timeout`). */
   readonly holdMs: number
-  /** How long to keep using a server, plus up to half as long again. */
+  /** How often to review the choice of the server, plus up to half as long again. */
   readonly rebalanceMs: number
   /** The current rate limit of this agent (`rpc_rate`, `rpc_max_burst`). */
   readonly rate: () => Rate
@@ -55,6 +58,7 @@ export class Forwarder {
   readonly #settings: ForwarderSettings
   readonly #bucket: TokenBucket
   readonly #exceeded: Meter
+  readonly #rebalancer: Rebalancer
   /** The log position from the latest reply. Writes are stamped with it, which makes them safe to retry. */
   #commit: Commit | undefined
   readonly health: ForwardingHealth
@@ -68,12 +72,13 @@ export class Forwarder {
     const serverHealth = new ServerHealth(parts.clock)
     // Also between requests: the next one would otherwise wait for an address that may no longer respond.
     parts.link.onLost((address) => serverHealth.noteBrokenConnection(address))
-    const choice = new ServerChoice({ ...parts, serverHealth }, settings.rebalanceMs)
+    const choice = new ServerChoice({ ...parts, serverHealth })
     const probes = new LeaderProbes({ ...parts, serverHealth }, silentMs * raftMultiplier)
     const monitor = new ServerMonitor(
       { ...parts, probes, choice, onNoLeader: () => this.health.reset() },
       patienceMs * raftMultiplier,
     )
+    this.#rebalancer = new Rebalancer({ ...parts, choice, probes }, settings.rebalanceMs)
     this.#parts = {
       ...parts,
       serverHealth,
@@ -89,6 +94,7 @@ export class Forwarder {
   }
 
   readonly handle: ClassifiedHandler = (request) => {
+    this.#rebalancer.reviewIfDue()
     const commit = mayStamp(request, this.#parts.servers) ? this.#commit : undefined
     if (this.#bucket.take()) return new Delivery(this.#parts, request, commit).run()
     this.#exceeded.add(1)
@@ -98,7 +104,7 @@ export class Forwarder {
   }
 
   async #send(server: ServerMember, attempt: ClassifiedRequest): Promise<ApiReply> {
-    const { clock, link, monitor, isLocal } = this.#parts
+    const { clock, link, isLocal } = this.#parts
     const { answerMs } = this.#settings
     const { cancellation, route } = attempt
     const sentAtMs = clock.nowMs()
@@ -110,7 +116,9 @@ export class Forwarder {
     // Blocking queries and streams may take any time.
     const stopTimer = isLongRunning(attempt) ? undefined : clock.after(answerMs, giveUp)
     try {
-      const reply = await link.request(server.address, this.#addressed(attempt, server))
+      const replied = link.request(server.address, this.#addressed(attempt, server))
+      const connectionId = route.isReopened ? link.connectionId(server.address) : undefined
+      const reply = await replied
       // The link reports the timeout as a cancellation, but the caller has not cancelled.
       if (isLate) return replyOf(failure('link.timeout', { seconds: answerMs / 1_000 }))
       // Neither a cancellation nor "no leader" shows that this server works, so they must not restore trust.
@@ -119,9 +127,33 @@ export class Forwarder {
       this.#learn(server, attempt, reply, clock.nowMs() - sentAtMs)
       // Only a stream whose reader opens it again can be ended to follow the agent to another server.
       if (!reply.stream || !route.isReopened) return reply
-      return { ...reply, stream: monitor.untilMove(server, reply.stream, cancellation) }
+      return { ...reply, stream: this.#untilMove({ server, connectionId }, reply.stream, cancellation) }
     } finally {
       stopTimer?.()
+    }
+  }
+
+  /** Ends the stream without an error when the agent moves, so that its reader opens it again. */
+  async *#untilMove(
+    place: Omit<OpenStream, 'leave'>,
+    stream: AsyncIterable<Buffer>,
+    cancellation: Cancellation,
+  ): AsyncGenerator<Buffer> {
+    let hasMoved = false
+    const leave = (): void => {
+      hasMoved = true
+      cancellation.cancel()
+    }
+    const stop = stopAll([
+      this.#parts.monitor.followAt(place.server, leave),
+      this.#rebalancer.follow({ ...place, leave }),
+    ])
+    try {
+      yield* stream
+    } catch (error) {
+      if (!hasMoved) throw error
+    } finally {
+      stop()
     }
   }
 

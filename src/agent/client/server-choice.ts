@@ -1,9 +1,14 @@
 /**
- * Which server a client agent asks. It keeps to its usual server, and chooses another when that one fails,
- * and periodically, so that servers share the load. While it writes often, writes go directly to the leader.
+ * Which server a client agent asks. It keeps to its usual server, and chooses another when that one fails.
+ * While it writes often, writes go directly to the leader.
+ *
+ * Each agent ranks the servers in an order of its own, by rendezvous hashing. So servers have equal shares, the
+ * agents of a lost one spread over the others, and a new one attracts only its share.
  */
+import { hash } from 'node:crypto'
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
+import { compareText } from '../../base/order.ts'
 import type { Random } from '../../base/random.ts'
 import type { AgentLink } from '../link/index.ts'
 import type { ServerMember } from '../membership/tags.ts'
@@ -32,33 +37,48 @@ const frequentWritesMin = 32
 
 export class ServerChoice {
   readonly #parts: ChoiceParts
-  readonly #rebalanceMs: number
+  readonly #seed: number
   #usual: ServerMember | undefined
-  #chooseAgainAtMs = 0
   /** Only its loss is logged, not that of each server tried after it. */
   #lastToReply: ServerMember | undefined
   #leader: { readonly id: string; readonly untilMs: number; readonly writes: number } | undefined
 
-  constructor(parts: ChoiceParts, rebalanceMs: number) {
+  constructor(parts: ChoiceParts) {
     this.#parts = parts
-    this.#rebalanceMs = rebalanceMs
+    this.#seed = parts.random.next()
   }
 
   /** The usual server, which is replaced first if necessary. Undefined if all have been tried. */
   usual(tried: Tried): ServerMember | undefined {
-    const { clock, random, serverHealth } = this.#parts
-    const untried = this.untried(tried)
-    const trusted = untried.filter(({ address }) => !serverHealth.isAvoided(address))
-    // An avoided server may be back, and is better than none.
-    const candidates = trusted.length > 0 ? trusted : untried
+    const candidates = this.#candidates(tried)
     // A restarted server can keep its ID and get another address.
     const isUsable = candidates.some(
       ({ id, address }) => id === this.#usual?.id && address === this.#usual.address,
     )
-    if (isUsable && clock.nowMs() < this.#chooseAgainAtMs) return this.#usual
-    this.#usual = candidates[random.below(candidates.length)]
-    this.#chooseAgainAtMs = clock.nowMs() + this.#rebalanceMs * (1 + random.next() / 2)
+    if (!isUsable) this.#usual = this.#ranked(candidates)[0]
     return this.#usual
+  }
+
+  /** The server that this agent should use, if it works. */
+  preferred(): ServerMember | undefined {
+    return this.#ranked(this.#candidates([]))[0]
+  }
+
+  /** The preferred server has proved that it works. */
+  returnTo(server: ServerMember): void {
+    this.#usual = server
+  }
+
+  #candidates(tried: Tried): readonly ServerMember[] {
+    const untried = this.untried(tried)
+    const trusted = untried.filter(({ address }) => !this.#parts.serverHealth.isAvoided(address))
+    // An avoided server may be back, and is better than none.
+    return trusted.length > 0 ? trusted : untried
+  }
+
+  #ranked(servers: readonly ServerMember[]): readonly ServerMember[] {
+    const weightOf = ({ id }: ServerMember): string => hash('sha256', `${this.#seed} ${id}`)
+    return servers.toSorted((a, b) => compareText(weightOf(a), weightOf(b)))
   }
 
   /** The leader, if writes are frequent and it is connected. Otherwise the usual server forwards them. */
@@ -82,16 +102,11 @@ export class ServerChoice {
     return tried.length === 0 ? alive : alive.filter(({ id }) => !tried.includes(id))
   }
 
-  /**
-   * Best first. The usual server has a connection already. The others start at a point that differs between
-   * agents, to spread the load.
-   */
+  /** Best first. The usual server has a connection already. */
   alternativesTo(suspect: ServerMember): readonly ServerMember[] {
-    const others = this.untried([suspect.id])
-    const start = Math.floor(this.#chooseAgainAtMs) % others.length
     const rank = ({ id, address }: ServerMember): number =>
       this.#parts.serverHealth.isAvoided(address) ? 2 : Number(id !== this.#usual?.id)
-    return [...others.slice(start), ...others.slice(0, start)].toSorted((a, b) => rank(a) - rank(b))
+    return this.#ranked(this.untried([suspect.id])).toSorted((a, b) => rank(a) - rank(b))
   }
 
   noteReply(server: ServerMember): void {

@@ -10,7 +10,6 @@ import type { AgentLink } from '../link/index.ts'
 import type { ServerMember } from '../membership/tags.ts'
 import { namesLeader, type LeaderProbes, type ProbeResult } from './leader-probes.ts'
 import type { ServerChoice } from './server-choice.ts'
-import type { Cancellation } from '../../base/cancellation.ts'
 
 interface MonitorParts {
   readonly probes: Pick<LeaderProbes, 'probe' | 'isPrompt'>
@@ -74,26 +73,6 @@ export class ServerMonitor {
       load.following.delete(leave)
       // Drops the server's entry if this was its last request. A running timer does that itself.
       if (!load.isWatched) this.#schedule(load)
-    }
-  }
-
-  /** Ends the stream without an error when the agent moves, so that its reader opens it again. */
-  async *untilMove(
-    server: ServerMember,
-    stream: AsyncIterable<Buffer>,
-    cancellation: Cancellation,
-  ): AsyncGenerator<Buffer> {
-    let hasMoved = false
-    const stop = this.followAt(server, () => {
-      hasMoved = true
-      cancellation.cancel()
-    })
-    try {
-      yield* stream
-    } catch (error) {
-      if (!hasMoved) throw error
-    } finally {
-      stop()
     }
   }
 

@@ -30,6 +30,7 @@ export class AgentLink {
   readonly #timer: NodeJS.Timeout
   #onLost = (_address: string): void => {}
   #closed = false
+  #lastConnectionId = 0
 
   constructor({ log, datacenter, credentials }: AgentLinkParts, limits: LinkLimits = linkLimits) {
     this.#log = log
@@ -63,7 +64,31 @@ export class AgentLink {
 
   /** A counter that changes whenever anything arrives from this server. */
   arrivalsFrom(address: string): number {
-    return this.#connections.get(keyOf({ address, datacenter: this.#datacenter }))?.arrivals ?? 0
+    return this.#current(address)?.arrivals ?? 0
+  }
+
+  /** Identifies the connection that new requests to this server use. Undefined if there is none. */
+  connectionId(address: string): number | undefined {
+    return this.#current(address)?.id
+  }
+
+  /**
+   * Replaces the connection if the server has asked for that. The old one stays until the new one is open, so
+   * a wrong certificate on the servers does not cut off the agents that are connected.
+   */
+  async reconnectIfAsked(address: string): Promise<void> {
+    const old = this.#current(address)
+    if (!old?.isOutdated) return
+    const fresh = this.#open(old.target)
+    this.#retired.add(fresh)
+    // The old one may have ended meanwhile, or this agent may have got a new certificate itself.
+    if (!(await fresh.opening) || this.#current(address) !== old || !this.#retired.delete(fresh)) return
+    this.#retired.add(old)
+    this.#connections.set(keyOf(old.target), fresh)
+  }
+
+  #current(address: string): LinkConnection | undefined {
+    return this.#connections.get(keyOf({ address, datacenter: this.#datacenter }))
   }
 
   /** Calls `run` when a stream ended that we did not close, or that failed to open. */
@@ -109,7 +134,14 @@ export class AgentLink {
   }
 
   #connect(target: Target): LinkConnection {
+    const connection = this.#open(target)
+    this.#connections.set(keyOf(target), connection)
+    return connection
+  }
+
+  #open(target: Target): LinkConnection {
     const connection: LinkConnection = new LinkConnection(target, {
+      id: ++this.#lastConnectionId,
       credentials: this.#credentials,
       limits: this.#limits,
       onEnd: (reason) => {
@@ -122,11 +154,10 @@ export class AgentLink {
         this.#onLost(target.address)
       },
     })
-    this.#connections.set(keyOf(target), connection)
     return connection
   }
 
-  /** Each connection costs a server about 50 KB, and over time every agent uses every server. */
+  /** Each connection costs a server about 50 KB. */
   #closeUnused(): void {
     for (const connection of this.#all()) {
       if (connection.endIdlePeriod()) this.#end(connection, 'it was idle')

@@ -28,6 +28,7 @@ export interface Target {
 }
 
 interface ConnectionParts {
+  readonly id: number
   readonly credentials: OutgoingCredentials
   readonly limits: LinkLimits
   /** Called when the stream ended, unless by `close`. */
@@ -45,12 +46,16 @@ interface Waiting {
 
 /** The client's end of the stream to one server. Cannot be used after `onEnd` was called. */
 export class LinkConnection {
+  readonly id: number
   readonly target: Target
+  /** Resolves with false if the stream ends before it opens. */
+  readonly opening: Promise<boolean>
   readonly #limits: LinkLimits
   readonly #stream: OutgoingStream<Frames, Frames__Output>
   readonly #outbox: Outbox
   readonly #bodies: StreamedBodies
   readonly #waiting = new TransientMap<number, Waiting>()
+  readonly #opening = Promise.withResolvers<boolean>()
   #lastId = 0
   #opened = false
   #wasUsed = false
@@ -62,8 +67,12 @@ export class LinkConnection {
    * Increases whenever anything arrives, even part of a message. That tells a slow server from a silent one.
    */
   arrivals = 0
+  /** The server has new certificates or keys. */
+  isOutdated = false
 
-  constructor(target: Target, { credentials, limits, onEnd }: ConnectionParts) {
+  constructor(target: Target, { id, credentials, limits, onEnd }: ConnectionParts) {
+    this.id = id
+    this.opening = this.#opening.promise
     this.target = target
     this.#limits = limits
     const metadata = { datacenter: target.datacenter }
@@ -72,11 +81,13 @@ export class LinkConnection {
       onOpen: () => {
         this.arrivals++
         this.#opened = true
+        this.#opening.resolve(true)
         this.#outbox.open()
       },
       onData: () => this.arrivals++,
-      onMessage: ({ frames = [], position, cluster = this.#commit?.cluster }) => {
+      onMessage: ({ frames = [], position, cluster = this.#commit?.cluster, reconnect }) => {
         this.arrivals++
+        if (reconnect) this.isOutdated = true
         // Servers send no position while the cluster accepts no stamps, and its ID only when that changes.
         if (cluster && position) this.#commit = { cluster, position }
         for (const frame of frames) this.#receive(frame)
@@ -214,6 +225,7 @@ export class LinkConnection {
   }
 
   #loseAll(): void {
+    this.#opening.resolve(false)
     // The outbox sends nothing until the stream opens, so before that no handler can have seen a request.
     const lost = new LinkLost(this.target.address, { unsent: !this.#opened })
     this.#bodies.stopAll(lost)

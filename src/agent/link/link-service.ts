@@ -38,6 +38,11 @@ export class LinkService {
     server.addService(guardedLinkService, { Exchange: (stream: IncomingStream) => this.#accept(stream) })
   }
 
+  /** Certificates and keys are checked only when a connection opens, and agents keep theirs for as long as they can. */
+  askToReconnect(): void {
+    for (const session of this.#sessions) session.askToReconnect()
+  }
+
   /**
    * For a server that is about to stop: declines blocking queries and all new requests, so that their callers
    * use another server. Resolves when all pending writes are answered, or after `graceMs`.

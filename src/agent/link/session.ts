@@ -62,6 +62,8 @@ export class LinkSession {
   readonly #requests = new TransientMap<number, Incoming>()
   readonly #writes = new TransientList<Promise<void>>()
   #draining = false
+  /** Goes out with the next message. */
+  readonly #news = { reconnect: false }
 
   constructor(stream: IncomingStream, handler: ApiHandler, { limits, arriving, commit }: SessionParts) {
     this.#stream = stream
@@ -70,7 +72,7 @@ export class LinkSession {
     this.#peer = { address, isLegacy: false, certificate: () => stream.getAuthContext().sslPeerCertificate }
     this.#limits = limits
     this.#arriving = arriving
-    const sink = new AcknowledgingSink(withCommit(stream, commit))
+    const sink = new AcknowledgingSink(withNews(stream, commit, this.#news))
     const intake = findIntake(stream)
     // Data can still arrive after `end`, when nothing may be written any more.
     if (intake) intake.onData = (bytes) => stream.writable && sink.noteReceived(bytes)
@@ -81,6 +83,10 @@ export class LinkSession {
 
   receive({ frames = [] }: Frames__Output): void {
     for (const frame of frames) this.#receive(frame)
+  }
+
+  askToReconnect(): void {
+    this.#news.reconnect = true
   }
 
   /** Declines blocking queries and new requests. Resolves when all writes are answered. */
@@ -247,9 +253,9 @@ export class LinkSession {
 /**
  * Adds the committed log position to each message. The caller stamps its writes with it, which makes them
  * safe to retry. There is none while the cluster accepts no stamps. To save bytes, the cluster's ID is sent
- * only when it changes.
+ * only when it changes, and a request to reconnect only once.
  */
-function withCommit(stream: IncomingStream, source: CommitSource): Sink {
+function withNews(stream: IncomingStream, source: CommitSource, news: { reconnect: boolean }): Sink {
   let cluster: string | undefined
   return {
     once: (event, run) => stream.once(event, run),
@@ -257,6 +263,8 @@ function withCommit(stream: IncomingStream, source: CommitSource): Sink {
       const commit = source()
       if (commit) message.position = commit.position
       if (commit && commit.cluster !== cluster) message.cluster = cluster = commit.cluster
+      if (news.reconnect) message.reconnect = true
+      news.reconnect = false
       return stream.write(message, written)
     },
   }

@@ -27,6 +27,8 @@ interface World {
   /** Of each server, in that order. */
   readonly releases?: readonly (string | undefined)[]
   readonly ask: (address: string, request: ApiRequest) => Promise<ApiReply>
+  readonly seed?: number
+  readonly clock?: ManualClock
   readonly arrivalsFrom?: () => number
   readonly rate?: () => { readonly perSecond: number; readonly burst: number }
 }
@@ -35,6 +37,8 @@ export function clientAgent({
   servers,
   releases = [],
   ask,
+  seed = 1,
+  clock = new ManualClock(),
   arrivalsFrom = () => 0,
   rate = () => ({ perSecond: Infinity, burst: 0 }),
 }: World) {
@@ -46,16 +50,20 @@ export function clientAgent({
     status: 'alive',
   }))
   const directory = { alive: () => members, byId: (id: string) => members.find((each) => each.id === id) }
-  const clock = new ManualClock()
   const warnings: string[] = []
   const lost: ((address: string) => void)[] = []
   const connected = new Set<string>()
   const isReady = (address: string): boolean => connected.has(address) || !connected.add(address)
+  const connection = { id: 1, isOutdated: false }
   const link: Partial<AgentLink> = {
     request: ask,
     onLost: (run) => void lost.push(run),
     isReady,
     arrivalsFrom,
+    connectionId: () => connection.id,
+    async reconnectIfAsked() {
+      if (connection.isOutdated) Object.assign(connection, { id: connection.id + 1, isOutdated: false })
+    },
   }
   const telemetry = new Telemetry(
     { clock, wallNowMs: () => clock.nowMs(), table: metricTable },
@@ -66,14 +74,14 @@ export function clientAgent({
       link: link as AgentLink,
       servers: directory as unknown as ClusterChoice,
       clock,
-      random: seededRandom(1),
+      random: seededRandom(seed),
       log: { ...silentLogger, warn: (sentence) => warnings.push(sentence) },
       metrics: telemetry,
       elsewhere: ({ query }) => /dc=(\w+)/.exec(query)?.[1],
     },
     {
       holdMs: 7_000,
-      rebalanceMs: 120_000,
+      rebalanceMs: 100_000,
       raftMultiplier: 1,
       defaultWaitMs: 300_000,
       answerMs: 60_000,
@@ -81,5 +89,5 @@ export function clientAgent({
     },
   )
   const lose = (address: string): void => lost.forEach((run) => run(address))
-  return { handle: classified(handle), clock, warnings, telemetry, lose, members }
+  return { handle: classified(handle), clock, warnings, telemetry, lose, members, connection }
 }

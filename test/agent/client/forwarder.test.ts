@@ -3,6 +3,7 @@ import { LinkLost } from '../../../src/agent/link/index.ts'
 import { type ApiReply, type ApiRequest, replyOf } from '../../../src/ports/request.ts'
 import { Cancellation } from '../../../src/base/cancellation.ts'
 import { failure } from '../../../src/base/failure.ts'
+import { settle } from '../../support/settle.ts'
 import { clientAgent, done, request } from './client-agent.ts'
 
 test('the loss of a server is logged once, however often a client agent looks for another', async () => {
@@ -177,12 +178,9 @@ test('a server whose stream ended between two requests is only used again if the
   lose(third)
   await next()
   clock.advance(200_000)
-  const later = new Set<string>()
-  for (let time = 0; time < 30; time++) {
-    later.add(await next())
-    clock.advance(200_000)
-  }
-  expect(later.size).toBe(3)
+  await next()
+  await settle()
+  expect(await next()).toBe(first)
 })
 
 describe('writes', () => {

@@ -189,7 +189,7 @@ test('a connection was used as long as a request waited on it', async () => {
   const { address } = await serve(handler)
   const connection = new LinkConnection(
     { address, datacenter: 'dc1' },
-    { credentials: plainText, limits: linkLimits, onEnd: () => {} },
+    { id: 1, credentials: plainText, limits: linkLimits, onEnd: () => {} },
   )
   ends.push(() => connection.close())
   const waiting = connection.request(requestFor('/'))
@@ -477,4 +477,47 @@ test('the end of an idle stream is reported, unless it was closed locally', asyn
   kill()
   await promise
   expect(lost).toEqual([address])
+})
+
+test('a server with new certificates asks for a new connection, and pending requests stay on the old one', async () => {
+  const { handler, next } = patient()
+  const { address, service } = await serve(async (request) =>
+    request.path === '/wait' ? handler(request) : reply(''),
+  )
+  const link = newLink()
+  await ask(link, address, requestFor('/'))
+  const [first, waiting] = [link.connectionId(address), link.request(address, requestFor('/wait'))]
+  await link.reconnectIfAsked(address)
+  expect(link.connectionId(address)).toBe(first)
+
+  service.askToReconnect()
+  await ask(link, address, requestFor('/'))
+  await link.reconnectIfAsked(address)
+  const second = link.connectionId(address)
+  expect(second).not.toBe(first)
+  ;(await next()).answer(reply('late'))
+  expect((await waiting).body.toString()).toBe('late')
+  await ask(link, address, requestFor('/'))
+  await link.reconnectIfAsked(address)
+  expect(link.connectionId(address)).toBe(second)
+})
+
+test('the old connection stays in use while no new one opens', async () => {
+  const { address, service } = await serve(async () => reply('ok'))
+  const tls = { channel: credentials.createSsl(), options: { 'grpc.ssl_target_name_override': 'server' } }
+  let isRefused = false
+  const to: typeof plainText.to = (target) => (isRefused ? tls : plainText.to(target))
+  const link = new AgentLink({ log: silentLogger, datacenter: 'dc1', credentials: { to } })
+  ends.push(() => link.close())
+  await ask(link, address, requestFor('/'))
+  const first = link.connectionId(address)
+  service.askToReconnect()
+  await ask(link, address, requestFor('/'))
+  isRefused = true
+  await link.reconnectIfAsked(address)
+  expect((await link.request(address, requestFor('/'))).status).toBe(200)
+  expect(link.connectionId(address)).toBe(first)
+  isRefused = false
+  await link.reconnectIfAsked(address)
+  expect(link.connectionId(address)).not.toBe(first)
 })

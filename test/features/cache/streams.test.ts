@@ -138,6 +138,19 @@ describe('resuming', () => {
     expect(Number(headers['X-Consul-Lastcontact'])).toBeGreaterThanOrEqual(8_000)
   })
 
+  test('a stream stays open, unless the server follows an entry that has left the cache', async () => {
+    const host = new TestHost()
+    for (const name of ['db', 'once']) host.reached.register(name)
+    for (const name of ['db', 'once']) await host.get(`/v1/health/service/${name}?stale`)
+    await host.pass(5_000)
+    await host.get('/v1/health/service/db?stale')
+    const opened = host.opened.length
+    await host.pass(590_000)
+    expect(host.opened).toHaveLength(opened)
+    await host.pass(400_000)
+    expect(host.opened.slice(opened)).toEqual([expect.not.stringContaining('once')])
+  })
+
   test('a silent stream is replaced', async () => {
     const host = await hostOf('a')
     host.isFrozen = true

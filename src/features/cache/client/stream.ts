@@ -33,7 +33,7 @@ const silentMsMax = 10_000
 const backlogMs = 250
 /** The retry delay doubles from the minimum to the maximum, with jitter so that hosts do not all reconnect together. */
 const retryDelayMs = exponentialBackoff({ min: 100, max: 5_000, jitter: 0.8 })
-/** After this time and up to half as long again, the stream moves to the server that the agent uses by then. */
+/** After this time and up to half as long again, a stream that still carries removed entries is opened without them. */
 const renewMs = 120_000
 /** After a server without a leader, this many attempts accept only a server that has one. */
 const leaderAttempts = 3
@@ -64,6 +64,8 @@ interface Attempt {
   readonly entries: ReadonlyMap<Subject, Entry>
   readonly beganAtMs: number
   readonly renewAtMs: number
+  /** The server follows an entry that has left the stream. */
+  hasRemoved?: true
   receivedAtMs: number
   /** The last silence that was longer than the interval of confirmations. */
   silence?: { readonly fromMs: number; readonly untilMs: number }
@@ -135,6 +137,7 @@ export class Stream {
 
   /** The server keeps sending the entry's changes until the stream is reopened. */
   remove(entry: Entry): void {
+    if (this.#attempt && this.follows(entry)) this.#attempt.hasRemoved = true
     if (this.entries.delete(entry) && this.entries.size === 0) this.stop()
   }
 
@@ -143,7 +146,7 @@ export class Stream {
     const attempt = this.#attempt
     if (!attempt) return
     if (nowMs - attempt.receivedAtMs > silentMsMax) this.#fail(`the server was silent for ${silentMsMax} ms`)
-    else if (nowMs > attempt.renewAtMs) this.reopen()
+    else if (nowMs > attempt.renewAtMs && attempt.hasRemoved) this.reopen()
   }
 
   stop(): void {

@@ -7,10 +7,12 @@ export interface Frames {
   'frames'?: (_proconsul_agent_v1_Frame)[];
   'position'?: (number | string | Long);
   'cluster'?: (string);
+  'reconnect'?: (boolean);
 }
 
 export interface Frames__Output {
   'frames'?: (_proconsul_agent_v1_Frame__Output)[];
   'position'?: (number);
   'cluster'?: (string);
+  'reconnect'?: (boolean);
 }
