@@ -22,6 +22,8 @@ export interface CallTransport {
   readonly stop: () => void
   /** Aborts the TCP connection, so that the kernel discards what it has not delivered yet. */
   readonly reset: () => void
+  /** Sends a ping of HTTP/2. False if there is no connection. */
+  readonly ping: (onAnswer: () => void) => boolean
 }
 
 /** Calls `onData` for each part of a message, as it arrives. */
@@ -40,6 +42,8 @@ export function watchTransport(onData: () => void): CallTransport {
     // libuv refuses to reset a socket that is shutting down, and Node.js would then never close it.
     if (socket?.writable) rawSocketOf(socket).resetAndDestroy()
   }
+  const ping = (onAnswer: () => void): boolean =>
+    session?.destroyed === false && session.ping((error) => error ?? onAnswer())
   subscribe(channel, onStream)
-  return { metadata: { [numberHeader]: number }, stop, reset }
+  return { metadata: { [numberHeader]: number }, stop, reset, ping }
 }

@@ -22,6 +22,9 @@ export const streamOptions: ChannelOptions = {
   'grpc.keepalive_timeout_ms': 10_000,
 }
 
+/** For an end that does not depend on gRPC's pings to notice a failure soon. */
+export const rarePingOptions: ChannelOptions = { 'grpc.keepalive_time_ms': 60_000 }
+
 const clientOptions: ChannelOptions = {
   ...streamOptions,
   'grpc.use_local_subchannel_pool': 1,
@@ -47,6 +50,8 @@ export interface StreamTarget<Sent, Received> extends SecuredTarget {
   readonly metadata?: Readonly<Record<string, string>>
   /** How long to wait for the server's first response. */
   readonly openTimeoutMs: number
+  /** The owner calls `ping` when it needs to. */
+  readonly rarePings?: boolean
 }
 
 export interface StreamEvents<Received> {
@@ -86,7 +91,8 @@ export class OutgoingStream<Sent, Received> {
     this.#follow = security.follow
     this.#onFailure = security.onFailure
     this.#transport = events.onData && watchTransport(events.onData)
-    this.#client = new Client(target.address, channel, { ...clientOptions, ...options })
+    const pings = target.rarePings && rarePingOptions
+    this.#client = new Client(target.address, channel, { ...clientOptions, ...pings, ...options })
     this.#call = this.#client.makeBidiStreamRequest(
       method.path,
       method.requestSerialize,
@@ -115,6 +121,11 @@ export class OutgoingStream<Sent, Received> {
 
   once(event: 'drain', run: () => void): void {
     this.#call.once(event, run)
+  }
+
+  /** False if no ping can be sent. Only works on streams with `onData`. */
+  ping(onAnswer: () => void): boolean {
+    return !this.#ended && (this.#transport?.ping(onAnswer) ?? false)
   }
 
   /**

@@ -8,6 +8,8 @@ import type { ReplyHead__Output } from '../../gen/proconsul/agent/v1/ReplyHead.t
 import type { OutgoingCredentials } from '../../rpc/credentials.ts'
 import { OutgoingStream } from '../../rpc/outgoing-stream.ts'
 import { type ApiReply, type ApiRequest, replyOf } from '../../ports/request.ts'
+import { systemClock } from '../system-clock.ts'
+import { Keepalive } from './keepalive.ts'
 import type { LinkLimits } from './limits.ts'
 import { LinkLost } from './link-lost.ts'
 import { Outbox } from './outbox.ts'
@@ -54,6 +56,7 @@ export class LinkConnection {
   readonly #stream: OutgoingStream<Frames, Frames__Output>
   readonly #outbox: Outbox
   readonly #bodies: StreamedBodies
+  readonly #keepalive: Keepalive
   readonly #waiting = new TransientMap<number, Waiting>()
   readonly #opening = Promise.withResolvers<boolean>()
   #lastId = 0
@@ -76,15 +79,38 @@ export class LinkConnection {
     this.target = target
     this.#limits = limits
     const metadata = { datacenter: target.datacenter }
-    const exchange = { ...target, credentials, metadata, method: linkService.Exchange, openTimeoutMs }
+    const method = linkService.Exchange
+    const exchange = { ...target, credentials, metadata, method, openTimeoutMs, rarePings: true }
+    this.#keepalive = new Keepalive({
+      clock: systemClock,
+      limits,
+      ping: (onAnswer) => this.#stream.ping(onAnswer),
+      load: () => ({
+        unanswered: this.#waiting.size - this.#bodies.incoming,
+        streams: this.#bodies.incoming,
+      }),
+      onTimeout: () => {
+        this.reset()
+        this.#stream.close()
+        end('it did not answer a ping')
+      },
+    })
+    const end = (reason: string): void => {
+      onEnd(reason)
+      this.#loseAll()
+    }
     this.#stream = new OutgoingStream<Frames, Frames__Output>(exchange, {
       onOpen: () => {
         this.arrivals++
         this.#opened = true
         this.#opening.resolve(true)
+        this.#keepalive.start()
         this.#outbox.open()
       },
-      onData: () => this.arrivals++,
+      onData: () => {
+        this.arrivals++
+        this.#keepalive.noteData()
+      },
       onMessage: ({ frames = [], position, cluster = this.#commit?.cluster, reconnect }) => {
         this.arrivals++
         if (reconnect) this.isOutdated = true
@@ -92,12 +118,15 @@ export class LinkConnection {
         if (cluster && position) this.#commit = { cluster, position }
         for (const frame of frames) this.#receive(frame)
       },
-      onEnd: (reason) => {
-        onEnd(reason)
-        this.#loseAll()
+      onEnd: end,
+    })
+    this.#outbox = new Outbox({
+      once: (event, run) => this.#stream.once(event, run),
+      write: (frames, written) => {
+        this.#keepalive.noteSent()
+        return this.#stream.write(frames, written)
       },
     })
-    this.#outbox = new Outbox(this.#stream)
     this.#bodies = new StreamedBodies(this.#outbox)
   }
 
@@ -226,6 +255,7 @@ export class LinkConnection {
 
   #loseAll(): void {
     this.#opening.resolve(false)
+    this.#keepalive.stop()
     // The outbox sends nothing until the stream opens, so before that no handler can have seen a request.
     const lost = new LinkLost(this.target.address, { unsent: !this.#opened })
     this.#bodies.stopAll(lost)

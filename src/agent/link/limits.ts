@@ -14,6 +14,10 @@ export interface LinkLimits {
   readonly queueBytesMax: number
   /** An idle connection is closed after this time, or up to twice as long. */
   readonly unusedMs: number
+  /** The pause between two pings of a caller, while it needs them. */
+  readonly pingMs: number
+  /** On a slow connection, the answer may have to wait for a full window of data. */
+  readonly pingTimeoutMs: number
 }
 
 export const linkLimits: LinkLimits = {
@@ -21,4 +25,6 @@ export const linkLimits: LinkLimits = {
   bodyBytesMax: 67_108_864,
   queueBytesMax: 268_435_456,
   unusedMs: 60_000,
+  pingMs: 3_000,
+  pingTimeoutMs: 10_000,
 }

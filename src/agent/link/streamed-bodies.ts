@@ -15,6 +15,11 @@ export class StreamedBodies {
     this.#outbox = outbox
   }
 
+  /** How many bodies are being received. */
+  get incoming(): number {
+    return this.#incoming.size
+  }
+
   /** Call after the head was sent. `onAbandoned` is called if the receiver does not need the whole body. */
   send(id: number, source: AsyncIterable<Buffer>, onAbandoned = (): void => {}): void {
     const sendOn = (frame: Frame): void => {

@@ -1,6 +1,6 @@
 /** The limits of the gRPC servers behind the server port. */
 import type { ServerOptions } from '@grpc/grpc-js'
-import { streamOptions } from '../outgoing-stream.ts'
+import { rarePingOptions, streamOptions } from '../outgoing-stream.ts'
 import { withinLimits, type MessageLimits } from './intake.ts'
 
 const mebibyte = 1_048_576
@@ -16,7 +16,7 @@ export function serverOptions(limits: MessageLimits): ServerOptions {
   return {
     ...streamOptions,
     // Callers detect a lost server with their own pings. Ours only free resources, and thousands of them are most of an idle server's work.
-    'grpc.keepalive_time_ms': 15_000,
+    ...rarePingOptions,
     // Our agents open a connection for each stream.
     'grpc.max_concurrent_streams': 16,
     // Nothing reads these statistics, which every connection and message would update.

@@ -5,10 +5,10 @@ import { promisify } from 'node:util'
 import { Server, ServerCredentials } from '@grpc/grpc-js'
 import { expect, onTestFinished, test } from 'vitest'
 import { AgentLink, LinkLost, LinkService } from '../../../src/agent/link/index.ts'
+import { linkLimits } from '../../../src/agent/link/limits.ts'
 import { emptyReply } from '../../../src/api/replies.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { apiRequest } from '../../../src/ports/request.ts'
-import type { OutgoingCredentials } from '../../../src/rpc/credentials.ts'
 import { credentialsOf, TestAuthority, TestCertificates } from '../../rpc/secured.ts'
 import { eventually } from '../../support/eventually.ts'
 
@@ -52,12 +52,12 @@ test.each([
   { cause: 'close', hasTls: true, ending: 'FIN' },
 ])('$cause ends a connection with $ending; TLS: $hasTls', async ({ cause, hasTls, ending }) => {
   const { address, state } = await relayedServer(hasTls)
-  const own = credentialsOf({ tls: new TestCertificates(hasTls ? settings : undefined) })
-  const quick = cause === 'keepalive' && { 'grpc.keepalive_time_ms': 50, 'grpc.keepalive_timeout_ms': 1_000 }
-  const credentials: OutgoingCredentials = {
-    to: (target) => ({ ...own.to(target), options: { ...own.to(target).options, ...quick } }),
-  }
-  const link = new AgentLink({ log: silentLogger, datacenter: 'dc1', credentials })
+  const credentials = credentialsOf({ tls: new TestCertificates(hasTls ? settings : undefined) })
+  const quick = cause === 'keepalive' && { pingMs: 50, pingTimeoutMs: 1_000 }
+  const link = new AgentLink(
+    { log: silentLogger, datacenter: 'dc1', credentials },
+    { ...linkLimits, ...quick },
+  )
   onTestFinished(() => link.close())
   await eventually('the link is open', () => link.request(address, apiRequest('GET', '/a')))
   Object.assign(state, { isSilent: true, ending: '' })

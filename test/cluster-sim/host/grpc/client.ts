@@ -61,7 +61,15 @@ class ClientCall extends EventEmitter implements WireEvents {
   readonly #wire: Wire
   readonly #serialize: Serialize
   /** The stream of HTTP/2. */
-  readonly stream = new EventEmitter()
+  readonly stream = Object.assign(new EventEmitter(), {
+    session: {
+      destroyed: false,
+      ping: (onAnswer: () => void): boolean => {
+        this.#wire.ping(onAnswer)
+        return true
+      },
+    },
+  })
   #isOver = false
 
   constructor(open: (events: WireEvents) => Wire, serialize: Serialize, deserialize: Deserialize) {
@@ -107,7 +115,7 @@ class ClientCall extends EventEmitter implements WireEvents {
 
   #finish(result: object): void {
     if (this.#isOver) return
-    this.#isOver = true
+    this.#isOver = this.stream.session.destroyed = true
     this.#wire.close()
     this.#wire.endpoint.release()
     process.nextTick(() => this.emit('status', result))

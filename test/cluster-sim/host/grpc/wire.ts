@@ -49,6 +49,8 @@ export class Wire implements Receiver {
   readonly #options: WireOptions
   readonly #events: WireEvents
   #keepAlive: ReturnType<typeof timers.setTimeout> | undefined
+  /** For each ping that awaits its answer, oldest first. */
+  readonly #pings: (() => void)[] = []
   /** Of the message that is arriving. */
   #missingBytes = 0
   #isOpen = false
@@ -73,6 +75,11 @@ export class Wire implements Receiver {
     this.send(type, Buffer.from(JSON.stringify(value)))
   }
 
+  ping(onAnswer: () => void): void {
+    this.#pings.push(onAnswer)
+    this.send(frameType.ping)
+  }
+
   close(): void {
     this.#isClosed = true
     this.#keepAlive?.close()
@@ -91,7 +98,7 @@ export class Wire implements Receiver {
       const part = at === 0 && end >= bytes.length ? bytes : bytes.subarray(at, end)
       this.#missingBytes = end - at - part.length
       if (type === frameType.ping) this.send(frameType.pong)
-      else if (type === frameType.pong) this.#pingLater()
+      else if (type === frameType.pong) this.#pings.shift()?.()
       else if (type === frameType.message) this.#events.onChunk(part)
       else this.#events.onFrame(type, part)
       at = end
@@ -112,7 +119,7 @@ export class Wire implements Receiver {
     this.#keepAlive?.close()
     if (!everyMs) return
     this.#keepAlive = timers.setTimeout(() => {
-      this.send(frameType.ping)
+      this.ping(() => this.#pingLater())
       this.#keepAlive = timers.setTimeout(() => this.onEnd(), timeoutMs)
     }, everyMs)
   }
