@@ -78,6 +78,9 @@ export interface Caller {
   readonly remotePort?: number | undefined
 }
 
+/** Sends a short chunk of a streamed reply. False if it would have to wait, and then nothing is sent. */
+export type SendNow = (chunk: Buffer) => boolean
+
 export interface ApiReply {
   readonly status: number
   /** Names as they are sent. Content-Length is added later, except for a stream of known length. */
@@ -87,6 +90,11 @@ export interface ApiReply {
    * Replaces `body`, which is then empty. If it fails, the client must notice that the reply is incomplete.
    */
   readonly stream?: AsyncIterable<Buffer>
+  /**
+   * For a `stream` that sends many short chunks. If it goes straight to a connection, that calls this with a shorter way.
+   * The source may use it only while its reader waits for the next chunk.
+   */
+  readonly onShortPath?: (send: SendNow) => void
   /** For writes: the log index of the change. The agent that forwarded the request waits for it. */
   readonly appliedIndex?: number | undefined
   /** Set by the leader for the server that forwarded the write: the leader's term. */

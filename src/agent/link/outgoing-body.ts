@@ -38,6 +38,14 @@ export class OutgoingBody {
     void this.#run()
   }
 
+  /** See `SendNow`. */
+  sendNow(body: Buffer): boolean {
+    if (this.#stopped || !this.#hasRoomFor(body)) return false
+    this.#allowedBytes -= body.length
+    this.#send({ body })
+    return true
+  }
+
   /** The receiver does not need the rest. */
   stop(): void {
     this.#stopped = true
@@ -62,13 +70,14 @@ export class OutgoingBody {
   }
 
   async #sendChunk(body: Buffer): Promise<void> {
-    // The window alone is not enough: a host that hangs would make this agent queue a whole window for each
-    // of its streams.
-    while (!this.#stopped && (this.#allowedBytes < body.length || !this.#outbox.hasRoom(this.#onRoom))) {
-      await new Promise<void>((resolve) => (this.#wake = resolve))
-    }
-    if (this.#stopped) return
-    this.#allowedBytes -= body.length
-    this.#send({ body })
+    while (!this.#stopped && !this.sendNow(body)) await new Promise<void>((resolve) => (this.#wake = resolve))
+  }
+
+  /**
+   * The window alone is not enough: a host that hangs would make this agent queue a whole window for each of
+   * its streams.
+   */
+  #hasRoomFor(body: Buffer): boolean {
+    return this.#allowedBytes >= body.length && this.#outbox.hasRoom(this.#onRoom)
   }
 }

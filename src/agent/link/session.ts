@@ -237,9 +237,10 @@ export class LinkSession {
     }
     this.#outbox.add({ id, reply: { ...head, streamed: true } })
     // The request lives as long as its streamed reply, and so does its reservation.
-    this.#bodies.send(id, incoming.release ? until(stream, incoming.release) : stream, () =>
+    const sendNow = this.#bodies.send(id, incoming.release ? until(stream, incoming.release) : stream, () =>
       incoming.cancellation.cancel(),
     )
+    reply.onShortPath?.(sendNow)
   }
 
   #take(id: number): Incoming | undefined {

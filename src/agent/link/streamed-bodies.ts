@@ -1,6 +1,6 @@
 import { failure } from '../../base/failure.ts'
 import type { Frame, Frame__Output } from '../../gen/proconsul/agent/v1/Frame.ts'
-import type { BodyStream } from '../../ports/request.ts'
+import type { BodyStream, SendNow } from '../../ports/request.ts'
 import { IncomingBody } from './incoming-body.ts'
 import { OutgoingBody } from './outgoing-body.ts'
 import type { Outbox } from './outbox.ts'
@@ -21,13 +21,15 @@ export class StreamedBodies {
   }
 
   /** Call after the head was sent. `onAbandoned` is called if the receiver does not need the whole body. */
-  send(id: number, source: AsyncIterable<Buffer>, onAbandoned = (): void => {}): void {
+  send(id: number, source: AsyncIterable<Buffer>, onAbandoned = (): void => {}): SendNow {
     const sendOn = (frame: Frame): void => {
       // The only frame without a body is the last one: `end` or `broken`.
       if (!frame.body) this.#outgoing.delete(id)
       this.#outbox.add({ id, ...frame })
     }
-    this.#outgoing.set(id, new OutgoingBody(source, sendOn, this.#outbox, onAbandoned))
+    const body = new OutgoingBody(source, sendOn, this.#outbox, onAbandoned)
+    this.#outgoing.set(id, body)
+    return (chunk) => body.sendNow(chunk)
   }
 
   /** Call after the head arrived. `giveUp` is called if the body is not read to its end. */

@@ -521,3 +521,25 @@ test('the old connection stays in use while no new one opens', async () => {
   await link.reconnectIfAsked(address)
   expect(link.connectionId(address)).not.toBe(first)
 })
+
+test('chunks on the short path keep their order, and respect the window', async () => {
+  const waiting = Promise.withResolvers<void>()
+  const resumed = Promise.withResolvers<void>()
+  async function* source() {
+    yield Buffer.from('first ')
+    waiting.resolve()
+    await resumed.promise
+    yield Buffer.from(' last')
+  }
+  let sendNow = (_: Buffer) => true
+  const { address } = await serve(async () =>
+    reply('', { stream: source(), onShortPath: (send) => (sendNow = send) }),
+  )
+  const { stream } = await ask(newLink(), address, requestFor('/'))
+  expect(sendNow(Buffer.from('before the grant'))).toBe(false)
+  const chunks = Array.fromAsync(stream!)
+  await waiting.promise
+  expect([sendNow(Buffer.from('short')), sendNow(Buffer.alloc(5_000_000))]).toEqual([true, false])
+  resumed.resolve()
+  expect(Buffer.concat(await chunks).toString()).toBe('first short last')
+})

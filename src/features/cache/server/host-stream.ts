@@ -3,6 +3,7 @@ import type { RegistryContext } from '../../../api/reading/registry-context.ts'
 import type { Rights } from '../../../api/rights.ts'
 import { RegistryError } from '../../../base/failure.ts'
 import type { Meter } from '../../../base/metrics.ts'
+import type { SendNow } from '../../../ports/request.ts'
 import { confirmMs, encodeMessage, type Head, type StreamRequest, type Subject } from '../protocol.ts'
 import { refusalOf } from './feed.ts'
 import type { Feeds, Subscription } from './feeds.ts'
@@ -36,6 +37,8 @@ export class HostStream {
   sentAtMs: number
   /** The streams on the same connection, in all namespaces. */
   neighbours: Iterable<HostStream> = []
+  /** Undefined unless the reader is the connection itself. */
+  sendNow: SendNow | undefined
   readonly #parts: StreamParts
   readonly #rights: Rights
   readonly #followed: Followed[] = []
@@ -104,14 +107,25 @@ export class HostStream {
     const { registry, clock } = this.#parts.context
     const quietSinceMs = clock.nowMs() - joinsAfterMs
     let streams = 1
-    this.#resumeNow()
+    this.#sendBatch()
     for (const other of this.neighbours) {
       const isElsewhere = other.#parts.context.registry !== registry
       if (!isElsewhere || !other.#resume || other.sentAtMs > quietSinceMs) continue
-      other.#resumeNow()
+      other.#sendBatch()
       streams++
     }
     return streams
+  }
+
+  /** A lone confirmation leaves the reader waiting, which saves the promises of all layers between here and the link. */
+  #sendBatch(): void {
+    const { context, feeds, pacer, sentBytes } = this.#parts
+    const isLone = this.#resume && !this.#isEnded && this.#changed.size === 0
+    const line = isLone && this.sendNow && this.#hasSameRightsNow() && this.#confirmation(feeds.position)
+    if (!line || !this.sendNow?.(line)) return this.#resumeNow()
+    pacer.remove(context.registry.namespace, this.#send)
+    sentBytes.add(line.length)
+    this.sentAtMs = context.clock.nowMs()
   }
 
   #resumeNow(): void {
@@ -151,6 +165,22 @@ export class HostStream {
     return !this.#isEnded && this.#rights.authorizer?.id === this.head.rights
   }
 
+  /** False in any doubt. The reader then takes the time to find out. */
+  #hasSameRightsNow(): boolean {
+    try {
+      const lookup = this.#rights.renew()
+      lookup?.catch(() => {})
+      return !lookup && this.#rights.authorizer?.id === this.head.rights
+    } catch {
+      return false
+    }
+  }
+
+  #confirmation(position: number, contact = this.#parts.context.registry.contact()): Buffer {
+    const { applied } = this.#parts.context.registry.state
+    return encodeMessage({ confirm: { applied, position, ...contact } })
+  }
+
   async #nextBatch(): Promise<readonly Buffer[]> {
     const { context, feeds } = this.#parts
     const { position } = feeds
@@ -165,7 +195,7 @@ export class HostStream {
       followed.version = update.version
       lines.push(...update.lines)
     }
-    lines.push(encodeMessage({ confirm: { applied: context.registry.state.applied, position, ...contact } }))
+    lines.push(this.#confirmation(position, contact))
     this.sentAtMs = context.clock.nowMs()
     return lines
   }

@@ -80,6 +80,7 @@ export class Publisher {
       ...emptyReply,
       headers: { 'Content-Type': 'application/x-ndjson' },
       stream: observeEnd(stream.read(), close),
+      onShortPath: (sendNow) => (stream.sendNow = sendNow),
     }
   }
 
