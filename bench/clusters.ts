@@ -112,6 +112,11 @@ export class BenchCluster {
     return this.agents.reduce((sum, { process }) => sum + (process?.pid ? processorTime(process.pid) : 0), 0)
   }
 
+  /** Of the servers that run. */
+  serverSeconds(): number {
+    return this.servers.reduce((sum, { process }) => sum + (process?.pid ? processorTime(process.pid) : 0), 0)
+  }
+
   kill(agent: BenchAgent): Promise<void> {
     const { process } = agent
     agent.process = undefined

@@ -1,8 +1,8 @@
 /**
  * Measures three real servers among thousands of simulated hosts, at rest and on their worst day. This needs root.
  *
- *     node scripts/run.mjs bench/datacenter.ts [--hosts=1000] [--only=production] [--rest=30] [--away=120] [--starts=25] [--join-every=20]
- *                                              [--phases=idle,third,leader,agent,joins,servers]
+ *     node scripts/run.mjs bench/datacenter.ts [--hosts=1000] [--only=production] [--rest=30] [--idle=240] [--away=120] [--starts=25]
+ *                                              [--multiplier=1] [--phases=idle,third,leader,agent,joins,servers]
  *
  * `--only` names the set-ups, each of which gets a column:
  *
@@ -21,7 +21,7 @@ import { BenchCluster } from './clusters.ts'
 import { Datacenter } from './datacenter/datacenter.ts'
 import { withLoad } from './datacenter/load.ts'
 import { phases, settle, type Rows } from './datacenter/phases.ts'
-import { createTokens, net, receiverPort, setUps, type SetUp } from './datacenter/set-ups.ts'
+import { controlNet, createTokens, net, receiverPort, setUps, type SetUp } from './datacenter/set-ups.ts'
 import { option, textOption } from './option.ts'
 import { inOwnNetwork } from './own-network.ts'
 import { titleOf } from './products.ts'
@@ -54,18 +54,19 @@ async function runPhases(datacenter: Datacenter): Promise<Rows> {
 
 async function measure({ product, security }: SetUp): Promise<Rows> {
   probeTurns()
-  const cluster = new BenchCluster(product, net, 1)
-  process.once('exit', () => void cluster.stop())
+  const [cluster, control] = [new BenchCluster(product, net, 1), new BenchCluster(product, controlNet, 1)]
+  const stop = (): Promise<unknown> => Promise.all([cluster.stop(), control.stop()])
+  process.once('exit', () => void stop())
   createServer((request, response) => request.resume().on('end', () => response.end())).listen(
     receiverPort,
     '127.0.0.1',
   )
   try {
-    await cluster.start()
+    await Promise.all([cluster.start(), chosenPhases.includes('idle') && control.start()])
     if (security) await createTokens(cluster, security, size)
-    return await runPhases(await Datacenter.open(cluster, size, security))
+    return await runPhases(await Datacenter.open({ cluster, control }, size, security))
   } finally {
-    await cluster.stop()
+    await stop()
   }
 }
 

@@ -7,11 +7,11 @@ import { silentLogger as log } from '../src/base/logger.ts'
 import { silentMetrics as metrics } from '../src/base/metrics.ts'
 import type { Random } from '../src/base/random.ts'
 import type { ApiHandler } from '../src/ports/request.ts'
-import { plainText, type OutgoingCredentials } from '../src/rpc/credentials.ts'
+import { plainText } from '../src/rpc/credentials.ts'
 import { classified } from '../test/support/routes.ts'
 
 /** The defaults of a client agent. */
-export const forwarding = {
+const forwarding = {
   holdMs: 7_000,
   rebalanceMs: 120_000,
   raftMultiplier: 1,
@@ -28,12 +28,8 @@ export interface SimulatedLink {
 export const knownServer = (id: string, host: string): ServerMember =>
   ({ id, node: host, host, address: `${host}:8300`, status: 'alive' }) as ServerMember
 
-export function simulatedLink(
-  alive: () => readonly ServerMember[],
-  random: Random,
-  credentials: OutgoingCredentials = plainText,
-): SimulatedLink {
-  const link = new AgentLink({ log, datacenter: 'dc1', credentials })
+export function simulatedLink(alive: () => readonly ServerMember[], random: Random): SimulatedLink {
+  const link = new AgentLink({ log, datacenter: 'dc1', credentials: plainText })
   const servers = {
     alive,
     byId: (id: string) => alive().find((server) => server.id === id),

@@ -1,12 +1,12 @@
 /**
- * Takes the place of the product's `OutgoingStream` in the process that simulates the clients: see `light-link.ts`. The servers get the same
+ * Takes the place of the product's `OutgoingStream` in the process that simulates the clients: see `light-parts.ts`. The servers get the same
  * connections, frames and pings. But gRPC's channels and Node's HTTP/2 cost as much at this end as at theirs, so this writes the frames itself.
  */
 import { connect, type Socket } from 'node:net'
 import { connect as connectTls } from 'node:tls'
 import { parseAddress, type Address } from '../../src/base/net/address.ts'
 import type { Credentials } from '../../src/rpc/credentials.ts'
-import { streamOptions, type StreamEvents, type StreamTarget } from '../../src/rpc/outgoing-stream.ts'
+import * as real from '../../src/rpc/outgoing-stream.ts'
 import { windowBytes } from '../../src/rpc/receive-window.ts'
 import { levelMetadata } from '../../src/rpc/stream-level.ts'
 
@@ -16,8 +16,7 @@ const flags = { endStream: 1, ack: 1, endHeaders: 4 } as const
 const [connection, call] = [0, 1]
 const [frameHeadBytes, frameBytesMax, messageHeadBytes] = [9, 16_384, 5]
 const [initialWindowSetting, initialWindowBytes] = [4, 65_535]
-const pingEveryMs = streamOptions['grpc.keepalive_time_ms'] as number
-const pingTimeoutMs = streamOptions['grpc.keepalive_timeout_ms'] as number
+const pingTimeoutMs = real.streamOptions['grpc.keepalive_timeout_ms'] as number
 const none: Buffer = Buffer.alloc(0)
 
 function integer(value: number, bytes: number): Buffer {
@@ -38,18 +37,20 @@ function headerBlock(headers: Readonly<Record<string, string>>): Buffer {
 
 /** It ignores the server's flow control, whose windows are a thousand times what a host sends at once. */
 export class OutgoingStream<Sent, Received> {
-  readonly #target: StreamTarget<Sent, Received>
-  readonly #events: StreamEvents<Received>
+  readonly #target: real.StreamTarget<Sent, Received>
+  readonly #events: real.StreamEvents<Received>
   readonly #socket: Socket
   readonly #openTimer: NodeJS.Timeout
   readonly #pingTimer: NodeJS.Timeout
+  /** In the order of the pings, which is that of their answers. */
+  readonly #pingListeners: (() => void)[] = []
   #pingedAtMs: number | undefined
   #partialFrame = none
   #partialMessage = none
   #unacknowledgedBytes = 0
   #isClosed = false
 
-  constructor(target: StreamTarget<Sent, Received>, events: StreamEvents<Received>) {
+  constructor(target: real.StreamTarget<Sent, Received>, events: real.StreamEvents<Received>) {
     const { address, method, metadata, openTimeoutMs } = target
     this.#target = target
     this.#events = events
@@ -65,7 +66,8 @@ export class OutgoingStream<Sent, Received> {
       .on('error', ({ message }) => this.#end(message))
       .on('end', () => this.#end('the server closed the connection'))
     this.#openTimer = setTimeout(() => this.#end(`no answer within ${openTimeoutMs} ms`), openTimeoutMs)
-    this.#pingTimer = setInterval(() => this.#ping(), pingEveryMs)
+    const pings = target.rarePings ? real.rarePingOptions : real.streamOptions
+    this.#pingTimer = setInterval(() => this.#keepAlive(), pings['grpc.keepalive_time_ms'] as number)
     const headers = headerBlock({
       ':method': 'POST',
       ':scheme': secureContext ? 'https' : 'http',
@@ -98,6 +100,13 @@ export class OutgoingStream<Sent, Received> {
   /** `write` never asks to wait. */
   once(): void {}
 
+  ping(onAnswer: () => void): boolean {
+    if (this.#isClosed) return false
+    this.#pingListeners.push(onAnswer)
+    this.#send([frame(kinds.ping, 0, connection, Buffer.alloc(8))])
+    return true
+  }
+
   reset(): void {}
 
   close(): void {
@@ -117,10 +126,11 @@ export class OutgoingStream<Sent, Received> {
     if (this.#socket.writable) this.#socket.write(Buffer.concat(frames))
   }
 
-  #ping(): void {
+  /** What gRPC does by itself. */
+  #keepAlive(): void {
     if (this.#pingedAtMs === undefined) {
       this.#pingedAtMs = performance.now()
-      this.#send([frame(kinds.ping, 0, connection, Buffer.alloc(8))])
+      this.ping(() => (this.#pingedAtMs = undefined))
     } else if (performance.now() > this.#pingedAtMs + pingTimeoutMs) this.#end('a ping timed out')
   }
 
@@ -137,7 +147,7 @@ export class OutgoingStream<Sent, Received> {
 
   #take(kind: number, set: number, body: Buffer): void {
     if (kind === kinds.data) this.#takeData(body)
-    else if (kind === kinds.ping && set & flags.ack) this.#pingedAtMs = undefined
+    else if (kind === kinds.ping && set & flags.ack) this.#pingListeners.shift()?.()
     else if (kind === kinds.ping) this.#send([frame(kind, flags.ack, connection, body)])
     else if (kind === kinds.settings && !(set & flags.ack)) this.#send([frame(kind, flags.ack, connection)])
     else if (kind === kinds.headers && !(set & flags.endStream)) {

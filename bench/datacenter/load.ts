@@ -32,11 +32,11 @@ function watchSimulator(pids: readonly number[]): () => string {
 
 /** Runs a phase, and adds its load to its rows. */
 export async function withLoad(datacenter: Datacenter, run: () => Promise<Rows>): Promise<Rows> {
-  const { cluster, simulator } = datacenter
+  const { cluster, hosts } = datacenter
   const term = await termOf(cluster.servers)
   const [beganAtMs, usedBefore] = [Date.now(), datacenter.serverSeconds()]
   // This process simulates the gossip.
-  const describeSimulator = watchSimulator([simulator.pid as number, process.pid])
+  const describeSimulator = watchSimulator([hosts.simulator.pid as number, process.pid])
   const rows = await run()
   const simulated = describeSimulator()
   return {

@@ -11,6 +11,8 @@ import { instancesPerHost } from './orders.ts'
 export type Rows = Readonly<Record<string, string>>
 
 const [restMs, awayMs] = [1_000 * option('rest', 30), 1_000 * option('away', 120)]
+/** With 1,000 hosts, each syncs once in this time, on average. */
+const idleMs = 1_000 * option('idle', 240)
 const [startsPerSecond, joinsPerSecond] = [option('starts', 25), 100]
 const giveUpMs = 90_000
 
@@ -47,13 +49,12 @@ async function checksIn(
 
 async function start(datacenter: Datacenter): Promise<Rows> {
   const { cluster, size } = datacenter
-  await paced(size, startsPerSecond, (number) => datacenter.startHost(number))
+  await paced(size, startsPerSecond, (number) => datacenter.hosts.start(number))
   const follower = await cluster.follower()
   const tookMs = await until(
     async () => (await checksIn('passing', follower, cluster)) === size * (instancesPerHost + 1),
     2_000,
   )
-  datacenter.keepJoined()
   return { 'all are listed, after the last start': seconds(tookMs) }
 }
 
@@ -66,12 +67,19 @@ export async function settle({ cluster }: Datacenter): Promise<void> {
   await sleep(restMs)
 }
 
-async function idle({ cluster }: Datacenter): Promise<Rows> {
+async function idle({ cluster, control, size }: Datacenter): Promise<Rows> {
   const pid = pidOf(await cluster.leader())
-  const before = processorTime(pid)
-  await sleep(restMs)
+  const sample = () => [processorTime(pid), cluster.serverSeconds(), control.serverSeconds()]
+  const before = sample()
+  await sleep(idleMs)
+  const [leader = 0, servers = 0, own = 0] = sample().map(
+    (used, at) => (1_000 * (used - (before[at] as number))) / idleMs,
+  )
+  await control.stop()
   return {
-    "the leader's share of a core": `${((100_000 * (processorTime(pid) - before)) / restMs).toFixed(1)} %`,
+    'a host costs the servers, each second': `${((1e6 * (servers - own)) / size).toFixed(0)} µs`,
+    'servers without hosts, each second': `${(1_000 * own).toFixed(0)} ms`,
+    "the leader's share of a core": `${(100 * leader).toFixed(1)} %`,
     "the leader's memory": `${memoryOf(pid).resident.toFixed(0)} MB`,
     "a client agent's memory": `${memoryOf(pidOf(await cluster.client())).resident.toFixed(0)} MB`,
   }
@@ -87,7 +95,7 @@ const failedInGossip = async (server: BenchAgent): Promise<number> =>
 async function failThird(datacenter: Datacenter): Promise<number> {
   const { cluster } = datacenter
   const [leader, follower, third] = [await cluster.leader(), await cluster.follower(), thirdOf(datacenter)]
-  for (const number of third) datacenter.failHost(number)
+  for (const number of third) datacenter.hosts.fail(number)
   const gossipMs = await until(async () => (await failedInGossip(leader)) === third.length, 500)
   return (
     gossipMs +
@@ -97,10 +105,11 @@ async function failThird(datacenter: Datacenter): Promise<number> {
 
 /** All start at once. The time covers gossip, their syncs and the leader's writes, until a follower lists them as healthy. */
 async function returnThird(datacenter: Datacenter, follower: BenchAgent): Promise<Rows> {
-  const { cluster, confirmed } = datacenter
+  const { cluster, hosts } = datacenter
+  const { confirmed } = hosts
   const third = thirdOf(datacenter)
   confirmed.clear()
-  for (const number of third) void datacenter.startHost(number)
+  for (const number of third) hosts.start(number)
   const tookMs = await until(
     // Gossip is cheaper to ask. It may still have a killed server as failed.
     async () =>
@@ -139,7 +148,7 @@ async function leaderDies(datacenter: Datacenter): Promise<Rows> {
   }
 }
 
-async function agentRestarts({ cluster, pool }: Datacenter): Promise<Rows> {
+async function agentRestarts({ cluster, hosts: { pool } }: Datacenter): Promise<Rows> {
   const [client, leader] = [await cluster.client(), await cluster.leader()]
   const untilListed = (count: number): Promise<number> =>
     until(
@@ -155,12 +164,12 @@ async function agentRestarts({ cluster, pool }: Datacenter): Promise<Rows> {
   return { 'listed, after the start of its process': seconds(await untilListed(1)) }
 }
 
-async function joins({ cluster, pool, size }: Datacenter): Promise<Rows> {
+async function joins({ cluster, hosts: { pool }, size }: Datacenter): Promise<Rows> {
   const leader = await cluster.leader()
   const beganMs = performance.now()
   let [longestMs, endedMs] = [0, 0]
   const answers = paced(5 * joinsPerSecond, joinsPerSecond, (number) =>
-    pool.join(number % size, leader.host),
+    pool.joinAgain(number % size, leader.host),
   ).finally(() => (endedMs = performance.now()))
   await until(async () => {
     const askedMs = performance.now()

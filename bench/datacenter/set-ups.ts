@@ -2,6 +2,7 @@
 import { findProgram } from '../../test/support/find-program.ts'
 import type { BenchCluster } from '../clusters.ts'
 import { identityOf } from '../identity.ts'
+import { option } from '../option.ts'
 import { consulLike, ours, withServerSettings, type Product } from '../products.ts'
 import { homeOf, sharedToken, type Security } from './orders.ts'
 
@@ -10,24 +11,39 @@ export interface SetUp {
   readonly security?: Security
 }
 
-export const net = 72
+export const [net, controlNet] = [72, 73]
 export const receiverPort = 9093
+
+/** With `--multiplier=5`, a busy machine causes fewer elections. */
+export const timing = `-hcl=performance { raft_multiplier = ${option('multiplier', 1)} }`
 
 const management = '11111111-2222-3333-4444-555555555555'
 const key = Buffer.alloc(32, 1).toString('base64')
-const joining = [2, 3].map((number) => `-retry-join=127.0.${net}.${number}`)
 const acl = `acl { enabled = true default_policy = "deny" tokens { initial_management = "${management}" default = "${management}" } }`
 const watch = `watches = [{ type = "health_changes" name = "on-call" http_handler_config { path = "http://127.0.0.1:${receiverPort}/" } }]`
 const namespaces = Array.from({ length: 10 }, (_, at) => `n${at}`)
 
+/** Its agents join through all servers. */
+function product(
+  name: string,
+  program: string,
+  flags: readonly string[] = [],
+  inside?: readonly string[],
+): Product {
+  const base = consulLike(name, program, [timing, ...flags], inside)
+  const joining = (hosts: readonly string[]): string[] =>
+    hosts.slice(1, 3).map((host) => `-retry-join=${host}`)
+  return { ...base, args: (place) => [...base.args(place), ...joining(place.hosts)] }
+}
+
 const secured = (name: string, inside?: readonly string[]): Product =>
-  withServerSettings(consulLike(name, ours, [...joining, `-encrypt=${key}`, `-hcl=${acl}`], inside), [watch])
+  withServerSettings(product(name, ours, [`-encrypt=${key}`, `-hcl=${acl}`], inside), [watch])
 
 const consul = findProgram('consul')
 
 export const setUps: Readonly<Record<string, SetUp>> = {
-  plain: { product: consulLike('plain', ours, joining) },
-  namespaces: { product: consulLike('ten namespaces', ours, joining, namespaces) },
+  plain: { product: product('plain', ours) },
+  namespaces: { product: product('ten namespaces', ours, [], namespaces) },
   secured: { product: secured('secured'), security: { key, tokens: 'shared', nodePrefix: 'app-' } },
   production: {
     product: secured('production', namespaces),
@@ -37,7 +53,7 @@ export const setUps: Readonly<Record<string, SetUp>> = {
     product: secured('with a node prefix', namespaces),
     security: { key, tokens: 'own', nodePrefix: 'app-' },
   },
-  ...(consul && { consul: { product: consulLike('consul', consul, joining) } }),
+  ...(consul && { consul: { product: product('consul', consul) } }),
 }
 
 /** Creates the policies and tokens of this many hosts. */

@@ -1,10 +1,11 @@
 /**
- * The gossip of thousands of members, as the few real agents experience it. The members share one view, and listen on all addresses, so
- * this must run in a network namespace of its own.
+ * The gossip of thousands of members, as the few real agents experience it. The members share one view. Several of them listen on
+ * all addresses, which needs a network namespace of its own.
  */
-import { createSocket } from 'node:dgram'
+import { createSocket, type Socket as UdpSocket } from 'node:dgram'
 import { connect, createServer, type Socket } from 'node:net'
 import { Listeners } from '../../src/base/listeners.ts'
+import { stopAll, type Stop } from '../../src/base/stop.ts'
 import { newPeer, ownVersions, readCandidate } from '../../src/gossip/core/admission.ts'
 import { encodeAlive } from '../../src/gossip/core/announcements.ts'
 import { packetBytesMax } from '../../src/gossip/core/packet-sender.ts'
@@ -12,7 +13,7 @@ import type { Peer } from '../../src/gossip/core/roster.ts'
 import { pushPullIntervalMs, suspicionBounds } from '../../src/gossip/core/scaling.ts'
 import { StateEncoder } from '../../src/gossip/core/state-encoder.ts'
 import type { Envelope } from '../../src/gossip/driver/envelope.ts'
-import { lanTiming } from '../../src/gossip/index.ts'
+import { lanTiming, type PoolMember, type UserEvent } from '../../src/gossip/index.ts'
 import { FrameReader, type Frame, type StreamRules } from '../../src/gossip/wire/frame.ts'
 import { decodePacket, encodePacket } from '../../src/gossip/wire/packet.ts'
 import {
@@ -21,10 +22,11 @@ import {
   encodeSerf,
   encodeSharedState,
   encodeTags,
+  type EventMessage,
   type Tags,
 } from '../../src/gossip/wire/serf-messages.ts'
 import { encodeSwim, type Alive, type SwimMessage } from '../../src/gossip/wire/swim-messages.ts'
-import { identityOf } from '../identity.ts'
+import type { Identity } from '../identity.ts'
 
 const [realPort, ownPort] = [8301, 9301]
 const none = Buffer.alloc(0)
@@ -40,42 +42,54 @@ interface Real {
 
 export class SimulatedPool {
   readonly members: readonly Peer[]
-  /** Notified when a real agent has failed or returned. */
+  /** Notified when a real agent has failed, has returned, or has changed its tags. */
   readonly changes = new Listeners()
-  readonly newLeaders = new Listeners()
-  readonly syncRequests = new Listeners<[number: number, namespace: string]>()
+  readonly userEvents = new Listeners<[event: EventMessage]>()
+  readonly syncRequests = new Listeners<[number: number, query: Pick<UserEvent, 'name' | 'payload'>]>()
+  readonly close: Stop
   readonly #envelope: Envelope
   readonly #byName: ReadonlyMap<string, Peer>
   readonly #reals = new Map<string, Real>()
   readonly #encoder = new StateEncoder()
-  readonly #udp = createSocket({ type: 'udp4', reuseAddr: true, recvBufferSize: 4 << 20 }).bind(ownPort)
+  readonly #udp = createSocket({ type: 'udp4', reuseAddr: true, recvBufferSize: 4 << 20 })
+  readonly #memberSockets: UdpSocket[] = []
   #eventTime = 0
 
-  constructor(size: number, tagsOf: (number: number) => Tags, envelope: Envelope) {
+  constructor(identities: readonly Identity[], envelope: Envelope) {
     this.#envelope = envelope
-    this.members = Array.from({ length: size }, (_, number) => {
-      const [{ name, address: host }, tags] = [identityOf(number), tagsOf(number)]
-      return newPeer(
-        { name, address: { host, port: ownPort }, tags, meta: encodeTags(tags), versions: ownVersions },
-        0,
-      )
-    })
+    this.members = identities.map(({ name, address: host }) =>
+      newPeer({ name, address: { host, port: ownPort }, tags: {}, meta: none, versions: ownVersions }, 0),
+    )
     this.#byName = new Map(this.members.map((member) => [member.name, member]))
-    this.#udp.on('message', (packet, from) => this.#packet(packet, from.address))
-    createServer((socket) => this.#serve(socket)).listen(ownPort, '0.0.0.0')
-    setInterval(() => this.#reals.forEach((real) => this.#deliver(real)), packetEveryMs)
-    setInterval(() => this.#reals.forEach((real) => this.#visit(real)), lanTiming.probeIntervalMs)
+    const host = identities.length === 1 ? identities[0]?.address : '0.0.0.0'
+    this.#udp.bind(ownPort, host).on('message', (packet, from) => this.#packet(packet, from.address))
+    const tcp = createServer((socket) => this.#serve(socket)).listen(ownPort, host)
+    const timers = [
+      setInterval(() => this.#reals.forEach((real) => this.#deliver(real)), packetEveryMs),
+      setInterval(() => this.#reals.forEach((real) => this.#visit(real)), lanTiming.probeIntervalMs),
+    ]
+    this.close = stopAll([
+      () => timers.forEach((timer) => clearInterval(timer)),
+      () => [tcp, this.#udp, ...this.#memberSockets].forEach((socket) => socket.close()),
+    ])
   }
 
-  isAlive(host: string): boolean {
-    return this.#reals.get(host)?.peer.state === 'alive'
+  realMembers(): readonly PoolMember[] {
+    return Array.from(this.#reals.values(), ({ peer: { name, address, tags, state, versions } }) => ({
+      name,
+      ...address,
+      tags,
+      status: state === 'alive' ? 'alive' : 'failed',
+      versions,
+    }))
   }
 
-  start(number: number): void {
+  /** A member has started, or has changed its tags. */
+  announce(number: number, tags: Tags): void {
     const member = this.members[number] as Peer
     if (member.incarnation === 0) this.#listenAs(number)
+    Object.assign(member, { tags, meta: encodeTags(tags), state: 'alive' })
     member.incarnation += 1
-    member.state = 'alive'
     this.#spread(encodeAlive(member))
   }
 
@@ -92,10 +106,14 @@ export class SimulatedPool {
 
   /** The join of a member that knows only itself. Resolves with whether it was answered. */
   join(number: number, host: string): Promise<boolean> {
+    return this.#exchange(host, () => this.#state([this.members[number] as Peer], true))
+  }
+
+  /** Like `join`, for a member that is running. Each real join changes the state that the next one gets. */
+  joinAgain(number: number, host: string): Promise<boolean> {
     const member = this.members[number] as Peer
-    // Each real join changes the state that the next one gets.
     member.incarnation += 1
-    return this.#exchange(host, () => this.#state([member], true))
+    return this.join(number, host)
   }
 
   /** The join of a member that knows the whole pool. */
@@ -110,9 +128,10 @@ export class SimulatedPool {
 
   /** A direct query does not name its recipient, so each member needs a socket. */
   #listenAs(number: number): void {
-    createSocket({ type: 'udp4', reuseAddr: true })
-      .bind(ownPort, identityOf(number).address)
+    const socket = createSocket({ type: 'udp4', reuseAddr: true })
+      .bind(ownPort, this.members[number]?.address.host)
       .on('message', (packet, from) => this.#packet(packet, from.address, number))
+    this.#memberSockets.push(socket)
   }
 
   #packet(packet: Buffer, from: string, number?: number): void {
@@ -144,11 +163,11 @@ export class SimulatedPool {
     if (message?.kind === 'userEvent' && message.body.lTime > this.#eventTime) {
       this.#eventTime = message.body.lTime
       this.#spread(asUserMessage(bytes), true)
-      this.newLeaders.notify()
+      this.userEvents.notify(message.body)
     } else if (message?.kind === 'query' && message.body.name === 'proconsul:sync' && number !== undefined) {
-      const response = { ...message.body, from: identityOf(number).name, flags: 0 }
+      const response = { ...message.body, from: (this.members[number] as Peer).name, flags: 0 }
       this.#send(from, [asUserMessage(encodeSerf('response', response))])
-      this.syncRequests.notify(number, message.body.payload.toString())
+      this.syncRequests.notify(number, message.body)
     }
   }
 
@@ -159,7 +178,7 @@ export class SimulatedPool {
     const peer: Peer = { ...newPeer(candidate, 0), incarnation: alive.incarnation, state: 'alive' }
     this.#reals.set(peer.address.host, { peer, inbox: known?.inbox ?? [], answeredAtMs: performance.now() })
     this.#spread(encodeAlive(peer), true)
-    if (known?.peer.state === 'dead') this.changes.notify()
+    this.changes.notify()
   }
 
   /** Each second the pool probes a member. It also exchanges state with it, more often if it has failed. */
