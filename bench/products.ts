@@ -31,6 +31,9 @@ export interface Product {
   get(api: ApiClient, key: string): Promise<string>
 }
 
+export const nodeNameOf = (product: string, number: number): string =>
+  `${product.replaceAll(/\W/g, '-')}-${number}`
+
 /** Proconsul and Consul have the same commands, and here the same timings: the fastest that both support. */
 export function consulLike(
   name: string,
@@ -46,7 +49,7 @@ export function consulLike(
     args({ number, hosts, dataDir }) {
       const host = hosts[number - 1]
       const role = number > 3 ? [] : ['-server', '-bootstrap-expect=3']
-      const args = ['agent', ...role, `-node=${name.replaceAll(/\W/g, '-')}-${number}`, `-bind=${host}`]
+      const args = ['agent', ...role, `-node=${nodeNameOf(name, number)}`, `-bind=${host}`]
       args.push(`-client=${host}`, `-data-dir=${dataDir}`, '-retry-interval=1s', '-log-level=error')
       args.push('-config-dir', join(import.meta.dirname, 'config'), ...flags)
       return number > 1 ? [...args, `-retry-join=${hosts[0]}`] : args
