@@ -44,7 +44,7 @@ describe.each<[string, Meta, string[]]>([
   ['a key that is too long once it is escaped', { ...small, [run]: 'x' }, ['rack=a']],
   ['a huge value', { k: 'v'.repeat(70_000), ...small }, ['rack=a']],
   ['a value that is too long in bytes', { ...small, k: '€'.repeat(30_000) }, ['rack=a']],
-  ['a value that is too long with its length bytes', { ...small, k: 'v'.repeat(65_400) }, ['rack=a']],
+  ['a value that is too long with its length bytes', { k: 'v'.repeat(65_400), ...small }, ['rack=a']],
   ['only a huge value', { k: 'v'.repeat(70_000) }, []],
 ])('%s', (_, meta, texts) => {
   test('TXT and ANY have the entries that fit', async () => {
@@ -111,4 +111,12 @@ describe.each<[string, Meta]>([
     expect(answer?.code).toBe(0)
     expect(bytesIn(answer as Answer)).toBeLessThanOrEqual(kibMax * 1_024)
   })
+})
+
+test('each query has its own budget for the metadata behind aliases', async () => {
+  const { directory } = await worldWith({ k: 'v'.repeat(60_000) })
+  const lookup = new Lookup(directory, usualConfig, 'dc1', [])
+  const bytesOfAnswer = () =>
+    bytesIn(lookup.find('\x05alias\x07service\x06consul', typeNumbers.TXT).answer as Answer)
+  for (let query = 0; query < 30; query++) expect(bytesOfAnswer()).toBeGreaterThan(60_000)
 })

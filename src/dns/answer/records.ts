@@ -97,7 +97,9 @@ export class MetaEncoder {
  */
 function entryData(key: string, value: string): Buffer | undefined {
   const isBare = /^rfc1035-/i.test(key)
-  if (value.length + (isBare ? 0 : key.length) > dataBytesMax) return undefined
+  const length = value.length + (isBare ? 0 : key.length + 1)
+  // Each 255 bytes of a text have a byte for their length.
+  if (length + Math.ceil(length / 255) > dataBytesMax) return undefined
   return textData(Buffer.from(isBare ? value : `${escapeKey(key)}=${value}`))
 }
 
