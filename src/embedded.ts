@@ -4,10 +4,10 @@ import { createServer, type AddressInfo } from 'node:net'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { AgentOptions, AgentSettings, EmbeddedAgent } from './index.ts'
 import type { AgentConfig } from './config/config.ts'
-import { thisHost, type Host } from './config/host.ts'
+import { thisHost } from './config/host.ts'
 import { awaitHost } from './boot/host-wait.ts'
 import { openNodeId } from './boot/identity.ts'
-import { loadConfig, type Loaded } from './config/load.ts'
+import { configLoader } from './config/load.ts'
 import { schema } from './features/features.ts'
 import { ApiClient } from './api/client/client.ts'
 import { isFailure } from './base/failure.ts'
@@ -37,7 +37,7 @@ async function start(
   { log: write = () => {} }: AgentOptions,
 ): Promise<EmbeddedAgent> {
   const argv = ['-hcl', JSON.stringify(settings), ...flags]
-  const load = (host: Host): Loaded => loadConfig(argv, host, schema)
+  const load = configLoader(argv, schema)
   const logOf = ({ logLevel: level, areaLogLevels: areaLevels, logJson: json }: AgentConfig): AgentLog =>
     openLog({ levels: { level, areaLevels }, json, isColored: false, write, copies: [] })
   const first = load(thisHost())

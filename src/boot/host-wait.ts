@@ -54,7 +54,8 @@ async function awaitAddress(config: AgentConfig, parts: WaitParts): Promise<Load
     const reason = reasonToWait(config, other)
     if (isFirst) log.warn('waiting for an address, for up to two minutes', { reason })
     if (clock.nowMs() >= deadlineMs) {
-      const remedy = 'start the agent when the network is up, or set bind_addr or advertise_addr'
+      const remedy =
+        'start the agent when the network is up, or set bind_addr or advertise_addr to a specific address'
       throw failure('agent.cannot-start', { reason: `no address after two minutes: ${reason}; ${remedy}` })
     }
     await nextPoll(clock)

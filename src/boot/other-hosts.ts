@@ -32,7 +32,7 @@ const lookupMsMax = 3_000
 const hostOf = (address: string): string =>
   parseAddress(address.slice(address.lastIndexOf('/') + 1), 0)?.host ?? address
 
-/** Omits all at an address that this agent had before. A laptop's data has the address from its last network. */
+/** A laptop's data has its own address from the last network, so contacts at this agent's saved address do not count. */
 export async function readContacts(config: AgentConfig): Promise<readonly Contact[]> {
   const saved = await readSavedRecords(config)
   const own = new Set(saved.filter(({ isOwn }) => isOwn).map(({ address }) => hostOf(address)))
@@ -73,7 +73,10 @@ async function readSavedRecords(config: AgentConfig): Promise<readonly SavedReco
   return records
 }
 
-/** A server that lost its network before its power has saved no live member, but it still has its Raft group. */
+/**
+ * A server that lost its network before its power has saved no live member, but it still has its Raft group. This opens
+ * the log as `operator raft recover` does: it repairs nothing, but rewrites the metadata.
+ */
 async function readRaftGroup(
   config: AgentConfig,
 ): Promise<{ readonly records: readonly SavedRecord[]; readonly firstName: string | undefined } | undefined> {
@@ -97,11 +100,11 @@ export async function findOtherHost(
   contacts: readonly Contact[],
   { host, lookup, clock }: Surroundings,
 ): Promise<Contact | undefined> {
-  const bridges = allAddressesOf(host)
-    .filter(isOnContainerBridge)
-    .map(({ ip, bits }) => networkOf(ip, bits))
+  const own = allAddressesOf(host).map((each) =>
+    networkOf(each.ip, isOnContainerBridge(each) ? each.bits : undefined),
+  )
   const isLocal = (ip: string): boolean =>
-    isLoopback(ip) || isAnyAddress(ip) || bridges.some((bridge) => contains(bridge, networkOf(ip)))
+    isLoopback(ip) || isAnyAddress(ip) || own.some((network) => contains(network, networkOf(ip)))
   const isOther = async ({ host: name }: Contact): Promise<boolean> => {
     if (name === undefined) return true
     if (isIP(name) !== 0) return !isLocal(name)

@@ -1,7 +1,7 @@
 /** Chooses the addresses of an agent from its settings and the addresses of the host. */
 import { BlockList, isIP, isIPv4 } from 'node:net'
 import { allAddressesOf, isOnContainerBridge, type Host, type HostAddress } from './host.ts'
-import { fillIn, type AddressUse } from './idle-interfaces.ts'
+import { fillIn, type AddressUse, type Filled } from './idle-interfaces.ts'
 import type { Resolver } from './resolver.ts'
 
 const loopback = new BlockList()
@@ -43,10 +43,7 @@ interface Problem {
   readonly problem: string
 }
 
-interface FromTemplate {
-  /** The parts of the template that select nothing. */
-  readonly emptyParts: readonly string[]
-}
+type FromTemplate = Omit<Filled, 'text'>
 
 /** Reads an address or a template; see `address-template.ts`. */
 export function readAddress(text: string, host: Host): (FromTemplate & { readonly ip: string }) | Problem {
@@ -55,12 +52,12 @@ export function readAddress(text: string, host: Host): (FromTemplate & { readonl
   const [ip, ...others] = found.ips
   if (ip === undefined) return { problem: noMatch(text, host) }
   if (isSocket(ip)) return { problem: 'cannot be a unix socket' }
-  if (others.length === 0) return { ip, emptyParts: found.emptyParts }
+  if (others.length === 0) return { ...found, ip }
   return { problem: `multiple addresses found: ${found.ips.join(' ')}; choose one, such as ${ip}` }
 }
 
 function noMatch(template: string, host: Host): string {
-  const asList = readAddresses(template, host)
+  const asList = readAddresses(template, { ...host, addresses: allAddressesOf(host), idleAddresses: [] })
   const bridge = host.idleAddresses?.find(({ ip }) => 'ips' in asList && asList.ips.includes(ip))
   const problem = `${template} matches no address on this host`
   return bridge
@@ -91,15 +88,15 @@ export function warnOfEmptyParts({ emptyParts }: FromTemplate, { warnings }: Res
   }
 }
 
-/** The address may appear later, as docker0 does when Docker's daemon starts. */
-export function warnOfListenerGaps(
+/** Warns, and records the reading: the address may appear later, as docker0 does when Docker's daemon starts. */
+export function noteListenerGaps(
   found: FromTemplate & { readonly template: string; readonly ips: readonly string[] },
   resolver: Resolver,
   key: string,
 ): void {
-  const { template, ips, emptyParts } = found
+  const { template, ips, hadGaps } = found
   warnOfEmptyParts(found, resolver, key)
-  if (emptyParts.length > 0) resolver.hostReadings.push({ kind: 'partial', key, template, ips })
+  if (hadGaps) resolver.hostReadings.push({ kind: 'partial', key, template, ips })
 }
 
 /** Reads any number of addresses, templates and `unix://PATH`, separated by spaces. */
@@ -115,7 +112,7 @@ export function readAddresses(
   if (socket && host.unsupported?.unixSockets)
     return { problem: `${socket}: ${host.unsupported.unixSockets}` }
   const wrong = ips.find((ip) => isIP(ip) === 0 && !isSocket(ip))
-  if (wrong === undefined) return { ips: [...new Set(ips)], emptyParts: found.emptyParts }
+  if (wrong === undefined) return { ...found, ips: [...new Set(ips)] }
   const isInterface = allAddressesOf(host).some(({ on }) => on === wrong)
   const remedy = isInterface ? `; for the address of this interface use {{ GetInterfaceIP "${wrong}" }}` : ''
   return { problem: `invalid ip address: ${wrong}${remedy}` }
@@ -128,8 +125,8 @@ export function readWords(
   use?: AddressUse,
 ): (FromTemplate & { readonly words: readonly string[] }) | Problem {
   try {
-    const filled = text.includes('{{') ? fillIn(text, host, use) : { text, emptyParts: [] }
-    return { words: filled.text.match(/\S+/g) ?? [], emptyParts: filled.emptyParts }
+    const filled = text.includes('{{') ? fillIn(text, host, use) : { text, emptyParts: [], hadGaps: false }
+    return { ...filled, words: filled.text.match(/\S+/g) ?? [] }
   } catch (error) {
     return { problem: `${text}: ${(error as Error).message}` }
   }
@@ -152,6 +149,13 @@ export function chooseAdvertised(bindHost: string, host: Host): Choice {
   if (!example) return { ip: inV4 ? '127.0.0.1' : '::1' }
   const family = inV4 ? 'private IPv4' : 'IPv6'
   const finding = found.length > 0 ? `Multiple ${family} addresses found.` : `No ${family} address found.`
+  if (lacksNetwork(bindHost, host)) {
+    const remedy =
+      "start the agent when the network is up, or configure an address with 'bind' and/or 'advertise'"
+    return {
+      problem: `${finding} This host has only those of container bridges, ${describe(reachable)}; ${remedy}`,
+    }
+  }
   const problem =
     `${finding} Please configure one with 'bind' and/or 'advertise', ` +
     `such as -bind=${example.ip}. This host has ${describe(reachable)}`

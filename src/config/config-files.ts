@@ -10,12 +10,20 @@ import { isObject, type Block } from './values.ts'
 
 export type Format = 'json' | 'hcl'
 
+/** What was read from pipes, by path. They are empty the second time, which would pass for a file without settings. */
+export type Pipes = Map<string, Buffer>
+
 /** Reads files, and the files in directories in alphabetical order, into `choices`. `format` overrides the file extension. */
-export function readConfigFiles(paths: readonly string[], choices: Choices, format?: Format): void {
+export function readConfigFiles(
+  paths: readonly string[],
+  choices: Choices,
+  format?: Format,
+  pipes: Pipes = new Map(),
+): void {
   for (const path of paths) {
     attempt(path, choices, () => {
-      if (statSync(path).isDirectory()) readFolder(path, choices, format)
-      else readConfigFile(path, choices, format ?? formatOf(path))
+      if (statSync(path).isDirectory()) readFolder(path, choices, format, pipes)
+      else readConfigFile(path, choices, format ?? formatOf(path), pipes)
     })
   }
 }
@@ -35,14 +43,14 @@ function formatOf(path: string): Format | undefined {
   return /\.(json|hcl)$/.exec(path)?.[1] as Format | undefined
 }
 
-function readFolder(folder: string, choices: Choices, format: Format | undefined): void {
+function readFolder(folder: string, choices: Choices, format: Format | undefined, pipes: Pipes): void {
   for (const name of readdirSync(folder).toSorted()) {
     const path = join(folder, name)
     const own = format ?? formatOf(path)
     attempt(path, choices, () => {
       // Emacs marks a file that is being edited with a dangling link of this name.
       if (name.startsWith('.#') || statSync(path).isDirectory()) return
-      if (own) readConfigFile(path, choices, own)
+      if (own) readConfigFile(path, choices, own, pipes)
       else {
         const rule = 'extension must be .hcl or .json, or config format must be set'
         choices.warnings.push(`skipping file ${path}, ${rule}`)
@@ -51,10 +59,16 @@ function readFolder(folder: string, choices: Choices, format: Format | undefined
   }
 }
 
-function readConfigFile(path: string, choices: Choices, format: Format | undefined): void {
-  if (format) takeText(readFileSync(path), { choices, name: path, format })
+function readConfigFile(path: string, choices: Choices, format: Format | undefined, pipes: Pipes): void {
+  if (format) takeText(contentOf(path, pipes), { choices, name: path, format })
   else
     choices.problems.push(`config: ${path}: the name must end in .hcl or .json; otherwise set -config-format`)
+}
+
+function contentOf(path: string, pipes: Pipes): Buffer {
+  const content = pipes.get(path) ?? readFileSync(path)
+  if (path.startsWith('/dev/') || !statSync(path).isFile()) pipes.set(path, content)
+  return content
 }
 
 interface Source {

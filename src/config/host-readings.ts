@@ -12,7 +12,7 @@ export type HostReading =
   | { readonly kind: 'stand-in'; readonly bindHost: string; readonly ip: string }
   /** A template has selected one address, on a host without a default route. */
   | { readonly kind: 'routeless'; readonly key: string; readonly template: string; readonly ip: string }
-  /** A template has selected these listeners, and a part of it nothing. */
+  /** A template has selected these listeners, and a part of it nothing that has a carrier. */
   | {
       readonly kind: 'partial'
       readonly key: string

@@ -9,18 +9,21 @@ import { isOnContainerBridge, type Host, type HostAddress } from './host.ts'
 /** `own`: the one address that an agent or a gateway binds or advertises. `list`: any number of addresses. */
 export type AddressUse = 'own' | 'list'
 
+export interface Filled extends Expansion {
+  /** Some part has selected nothing among the interfaces with a carrier. */
+  readonly hadGaps: boolean
+}
+
 /** Throws an error with an explanation if the template is invalid. */
-export function fillIn(template: string, host: Host, use: AddressUse = 'list'): Expansion {
-  const active = attempt(template, host, host.addresses)
-  let best = active
-  if (!isComplete(active, use)) {
-    for (const idle of idleCandidates(template, host, use)) {
-      const wider = attempt(template, host, [...host.addresses, ...idle])
-      if (!(wider instanceof Error)) best = best instanceof Error ? wider : fillGaps(best, wider)
-    }
+export function fillIn(template: string, host: Host, use: AddressUse = 'list'): Filled {
+  let best = attempt(template, host, host.addresses)
+  const hadGaps = !isComplete(best, use)
+  for (const idle of hadGaps ? idleCandidates(template, host, use) : []) {
+    const wider = attempt(template, host, [...host.addresses, ...idle])
+    if (!(wider instanceof Error)) best = best instanceof Error ? wider : fillGaps(best, wider)
   }
   if (best instanceof Error) throw best
-  return { text: textOf(best), emptyParts: best.flatMap(({ emptyParts }) => emptyParts) }
+  return { text: textOf(best), emptyParts: best.flatMap(({ emptyParts }) => emptyParts), hadGaps }
 }
 
 /** A valid template can fail too, if it takes an index of a list that is too short. */
@@ -35,38 +38,50 @@ function attempt(template: string, { name, defaultRoute }: Host, addresses: read
 }
 
 const textOf = (parts: readonly Expansion[]): string => parts.map(({ text }) => text).join('')
-const wordsOf = (text: string): readonly string[] => text.match(/\S+/g) ?? []
+
+/** A port that has lost its address is none. */
+const addressesOf = (parts: readonly Expansion[]): readonly string[] =>
+  (textOf(parts).match(/\S+/g) ?? []).filter((word) => !/^(?:\[\])?:\d+$/.test(word))
 
 /** Two parts of which only one selects something are a way to write alternatives, so one address is enough for `own`. */
 function isComplete(parts: Attempt, use: AddressUse): boolean {
   if (parts instanceof Error) return false
   if (parts.every(({ emptyParts }) => emptyParts.length === 0)) return true
-  return use === 'own' && wordsOf(textOf(parts)).some((word) => !/^:\d+$/.test(word))
+  return use === 'own' && addressesOf(parts).length > 0
 }
 
 /**
  * The sets of idle addresses to try, in order. Before DHCP has answered, docker0 may be the only interface with a
  * private address. No other host can reach it, so it never becomes an agent's own address unless the template names it.
+ * A list may also select it by its network, or in any way once the host has its default route.
  */
 function idleCandidates(template: string, host: Host, use: AddressUse): readonly (readonly HostAddress[])[] {
   const idle = host.idleAddresses ?? []
-  const preferred = idle.filter((each) => !isOnContainerBridge(each) || isNamed(each, template, host))
-  return use === 'own' ? [preferred] : [preferred, idle]
-}
-
-/** A template names an interface if it selects it, but would not if the interface had no name. */
-function isNamed(address: HostAddress, template: string, host: Host): boolean {
-  const selects = (on: string): boolean => {
-    const parts = attempt(template, host, [{ ...address, on }])
-    return !(parts instanceof Error) && textOf(parts).includes(address.ip)
+  /** For each part, whether it selects this address on a host that has no other. */
+  const selections = (address: HostAddress): readonly boolean[] => {
+    const parts = attempt(template, host, [address])
+    return parts instanceof Error ? [] : parts.map(({ text }) => text.includes(address.ip))
   }
-  return selects(address.on) && !selects('')
+  // A part means a bridge if it selects it, but not an anonymous interface in its place.
+  const isMeant = (bridge: HostAddress): boolean => {
+    const anonymous = selections({ ...bridge, on: '', ...(use === 'list' && { ip: otherPrivateIp(bridge) }) })
+    return selections(bridge).some((isSelected, at) => isSelected && !anonymous[at])
+  }
+  const preferred = idle.filter((each) => !isOnContainerBridge(each) || isMeant(each))
+  return use === 'list' && host.defaultRoute !== undefined ? [preferred, idle] : [preferred]
 }
 
+function otherPrivateIp({ ip }: HostAddress): string {
+  if (ip.includes(':')) return 'fdff:ffff::1'
+  return ip.startsWith('10.') ? '192.168.255.1' : '10.255.255.1'
+}
+
+/** No address is lost by this, for example by being joined to a second one in `{{ … }}{{ … }}`. */
 function fillGaps(parts: readonly Expansion[], wider: readonly Expansion[]): readonly Expansion[] {
-  return parts.map((part, at) => {
-    const other = wider[at] as Expansion
-    const keepsAll = wordsOf(part.text).every((word) => wordsOf(other.text).includes(word))
-    return other.emptyParts.length < part.emptyParts.length && keepsAll ? other : part
-  })
+  return wider.reduce((best, other, at) => {
+    if (other.emptyParts.length >= (best[at] as Expansion).emptyParts.length) return best
+    const filled = best.with(at, other)
+    const addresses = new Set(addressesOf(filled))
+    return addressesOf(best).every((address) => addresses.has(address)) ? filled : best
+  }, parts)
 }

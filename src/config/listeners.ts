@@ -6,7 +6,7 @@ import {
   lacksNetwork,
   oneAddress,
   readAddresses,
-  warnOfListenerGaps,
+  noteListenerGaps,
 } from './addresses.ts'
 import type { Resolver } from './resolver.ts'
 import { rule, setting, type Setting } from './setting.ts'
@@ -228,7 +228,7 @@ const withoutSockets = (all: readonly string[]): readonly string[] => all.filter
 function listenersIn(text: string, resolver: Resolver, key: string): readonly string[] {
   const found = readAddresses(text, resolver.host)
   if ('ips' in found && found.ips.length > 0) {
-    warnOfListenerGaps({ ...found, template: text }, resolver, key)
+    noteListenerGaps({ ...found, template: text }, resolver, key)
     return found.ips
   }
   const problem = 'problem' in found ? found.problem : `${text} matches no address on this host`

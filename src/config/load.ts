@@ -1,6 +1,6 @@
 import { Choices } from './choices.ts'
 import type { AgentConfig } from './config.ts'
-import { readConfigFiles, takeText, type Format } from './config-files.ts'
+import { readConfigFiles, takeText, type Format, type Pipes } from './config-files.ts'
 import { parseFlags, type FlagTable } from './flags.ts'
 import { foreignSettings } from './foreign-settings.ts'
 import type { Host } from './host.ts'
@@ -86,6 +86,22 @@ export function loadConfig(
   schema: Schema,
   running?: AgentConfig,
 ): Loaded {
+  return load({ argv, schema, pipes: new Map() }, host, running)
+}
+
+/** For a start that may have to load its configuration again, once the host is ready. */
+export function configLoader(argv: readonly string[], schema: Schema): (host: Host) => Loaded {
+  const pipes: Pipes = new Map()
+  return (host) => load({ argv, schema, pipes }, host)
+}
+
+interface Sources {
+  readonly argv: readonly string[]
+  readonly schema: Schema
+  readonly pipes: Pipes
+}
+
+function load({ argv, schema, pipes }: Sources, host: Host, running?: AgentConfig): Loaded {
   const flags = parseFlags(argv, { ...foreignFlags, ...agentFlagsOf(schema) })
   const {
     dev = false,
@@ -100,7 +116,7 @@ export function loadConfig(
   if (flags.rest.length > 0) problems.push(`Unexpected extra arguments: [${flags.rest.join(' ')}]`)
   const [lists, others] = partition(Object.entries(given), ([, value]) => Array.isArray(value))
   for (const [key, value] of lists) choices.takeFlag(key, value)
-  readConfigFiles(files, choices, formatOf(format, problems))
+  readConfigFiles(files, choices, formatOf(format, problems), pipes)
   for (const [key, value] of others) choices.takeFlag(key, value)
   for (const text of fragments) takeText(text, { choices, name: '-hcl', format: 'hcl' })
   const resolver = new Resolver(choices, { dev, host })

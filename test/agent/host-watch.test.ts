@@ -48,6 +48,20 @@ test.each<[string, object, Partial<Host>, Partial<Host>, RegExp]>([
     {},
     /^address-lost: .* address fd00::4, /,
   ],
+  [
+    'the loss of the WAN address',
+    { server: true, bind_addr: '10.0.0.4', advertise_addr_wan: '192.168.0.4' },
+    { addresses: [lo, eth0, eth1] },
+    {},
+    /^address-lost: .* address 192.168.0.4, /,
+  ],
+  [
+    'an address that a listener would have taken instead of an idle bridge',
+    { bind_addr: '127.0.0.1', client_addr: '{{ GetPrivateIP }}' },
+    { addresses: [lo], idleAddresses: [docker0] },
+    { idleAddresses: [docker0] },
+    /^host-changed: client_addr now also selects 10.0.0.4/,
+  ],
   ['the real name', {}, { name: 'localhost' }, {}, /^host-changed: .* now "web-1", .* still "localhost"/],
   ['a first address', {}, { addresses: [lo] }, {}, /^host-changed: .* still advertises 127.0.0.1/],
   [

@@ -1,3 +1,4 @@
+import { execFileSync, spawn } from 'node:child_process'
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -5,7 +6,8 @@ import { describe, expect, onTestFinished, test } from 'vitest'
 import { awaitHost } from '../../src/boot/host-wait.ts'
 import { silentLogger } from '../../src/base/logger.ts'
 import type { Host, HostAddress } from '../../src/config/host.ts'
-import { loadConfig } from '../../src/config/load.ts'
+import { isHostUnready } from '../../src/config/config.ts'
+import { configLoader } from '../../src/config/load.ts'
 import { schema } from '../../src/features/features.ts'
 import { encodeConfiguration } from '../../src/raft/core/membership.ts'
 import { EntryType } from '../../src/raft/core/types.ts'
@@ -50,12 +52,18 @@ async function boot({ settings = {}, addresses = [], host: more, files = {}, gro
   if (group) await writeGroup(dataDir, group)
   const machine = { host: { name: 'web-1', addresses: [...lo, ...addresses], ...more } as Host }
   const argv = [`-hcl=${JSON.stringify({ data_dir: dataDir, server: group !== undefined, ...settings })}`]
-  const load = (host: Host) => loadConfig(argv, host, schema)
+  const load = configLoader(argv, schema)
   const first = load(machine.host)
   expect(first.problems).toEqual([])
   const clock = new ManualClock()
   const waiting = Promise.withResolvers<string>()
-  const log = { ...silentLogger, warn: (_: string, fields = {}) => waiting.resolve(JSON.stringify(fields)) }
+  const warnings: string[] = []
+  const warn = (sentence: string, fields = {}) => {
+    warnings.push(sentence)
+    expect(isHostUnready(first.config!)).toBe(true)
+    waiting.resolve(JSON.stringify(fields))
+  }
+  const log = { ...silentLogger, warn }
   const lookup = async (name: string) => {
     if (name === 'localhost' || name === 'alias.test') return ['127.0.1.1'] as const
     if (name === 'db.test') return ['127.0.0.1', '10.0.0.9'] as const
@@ -74,7 +82,7 @@ async function boot({ settings = {}, addresses = [], host: more, files = {}, gro
     await clock.advanceUntil(() => hasEnded, 500)
     return settled
   }
-  return { outcome, machine, clock, end }
+  return { outcome, machine, clock, end, warnings }
 }
 
 const members = (...lines: string[]) => ({ 'serf/local.snapshot': lines.map((line) => `${line}\n`).join('') })
@@ -151,6 +159,18 @@ describe('an agent starts at once', () => {
         },
       },
     ],
+    [
+      'with its own WAN record at another address',
+      { group: ['10.0.0.4:8300'], files: { 'serf/remote.snapshot': 'alive: web-1.dc1 8.8.4.4:8302\n' } },
+    ],
+    [
+      'with its own IPv6 address',
+      { ...joins('[fd00::4]'), addresses: [{ on: 'eth0', ip: 'fd00::4', bits: 64 }] },
+    ],
+    [
+      'with agents in containers that do not run yet',
+      { ...joins('172.17.0.2'), host: { idleAddresses: [docker0] } },
+    ],
     ['with bind_addr on loopback', { settings: { bind_addr: '127.0.0.1', retry_join: ['10.0.0.9'] } }],
     [
       'with advertise_addr',
@@ -188,13 +208,14 @@ test('addresses that leave a choice end the wait with the usual error', async ()
 })
 
 test('after two minutes it fails with the cause and the remedy', async () => {
-  const { clock, end } = await boot(joins('10.0.0.9'))
+  const { clock, end, warnings } = await boot(joins('10.0.0.9'))
   await expect(end()).rejects.toThrow(
     'no address after two minutes: this host has only local IPv4 addresses, such as 127.0.0.1, at which 10.0.0.9 ' +
-      '(in retry_join) cannot reach it; start the agent when the network is up, or set bind_addr or advertise_addr',
+      '(in retry_join) cannot reach it; start the agent when the network is up, or set bind_addr or advertise_addr to a specific address',
   )
   expect(clock.nowMs()).toBeGreaterThanOrEqual(120_000)
   expect(clock.nowMs()).toBeLessThan(122_000)
+  expect(warnings).toEqual(['waiting for an address, for up to two minutes'])
 })
 
 describe('on a host named localhost, an agent', () => {
@@ -203,6 +224,7 @@ describe('on a host named localhost, an agent', () => {
 
   test.each<[string, Case]>([
     ['that lost its power', { files: members(...known) }],
+    ['with a domain', { files: members(...known), host: { name: 'localhost.localdomain' } }],
     ['that has left', { ...joins('10.0.0.9'), files: members(...known, 'leave') }],
   ])('%s waits for its real name', async (_, given) => {
     const { outcome, machine, end } = await boot({ ...unnamed, ...given })
@@ -233,3 +255,23 @@ describe('on a host named localhost, an agent', () => {
     expect((await boot({ ...unnamed, ...given })).outcome).toBe('10.0.0.4')
   })
 })
+
+test.skipIf(process.platform === 'win32')(
+  'loading again keeps the settings from a pipe, and reads files anew',
+  () => {
+    const folder = mkdtempSync(join(tmpdir(), 'proconsul-pipe-'))
+    onTestFinished(() => rmSync(folder, { recursive: true }))
+    const [pipe, file] = [join(folder, 'pipe.hcl'), join(folder, 'file.hcl')]
+    execFileSync('mkfifo', [pipe])
+    // The second writer has nothing to say, as the end of a process substitution.
+    const writer = spawn('sh', ['-c', `echo 'datacenter = "prod"' >${pipe}; sleep 1; : >${pipe}`], {
+      detached: true,
+    })
+    onTestFinished(() => void process.kill(-writer.pid!))
+    const load = configLoader(['-data-dir=/data', `-config-file=${pipe}`, `-config-file=${file}`], schema)
+    for (const nodeName of ['first', 'second']) {
+      writeFileSync(file, `node_name = "${nodeName}"`)
+      expect(load({ name: 'web-1', addresses: lo }).config).toMatchObject({ datacenter: 'prod', nodeName })
+    }
+  },
+)

@@ -19,6 +19,7 @@ function hostWith(names: string): Host {
   const address = (name: string) => interfaces[name.replaceAll(/[()]/g, '') as keyof typeof interfaces]
   return {
     name: 'web-1',
+    defaultRoute: all.includes('public') ? 'ens3' : undefined,
     addresses: all.filter((name) => !name.startsWith('(')).map(address),
     idleAddresses: all.filter((name) => name.startsWith('(')).map(address),
   }
@@ -50,6 +51,7 @@ describe('client_addr', () => {
     ],
     ['public (docker0)', '127.0.0.1 {{ GetPrivateIP }}', '127.0.0.1 172.17.0.1'],
     ['(eth0) (docker0)', '{{ GetPrivateIP }}', '10.0.0.4'],
+    ['(docker0)', byNetwork, '172.17.0.1'],
     // A part that selects something stays as it is, also beside one that does not.
     ['eth0 (docker0)', '{{ GetPrivateIPs }}', '10.0.0.4'],
     ['eth0 (eth1) (docker0)', `{{ GetPrivateIP }} ${docker}`, '10.0.0.4 172.17.0.1'],
@@ -64,6 +66,29 @@ describe('client_addr', () => {
     expect(config?.clientHosts.join(' ')).toBe(listeners)
     expect(warnings.filter((warning) => warning.includes('selects no address'))).toEqual([])
   })
+})
+
+test.each([
+  ['(docker0)', '127.0.0.1 {{ GetPrivateIP }}', '127.0.0.1', '{{ GetPrivateIP }}'],
+  ['eth0 (eth1)', '{{ GetInterfaceIP "eth1" }}{{ GetInterfaceIP "eth0" }}', '10.0.0.4', '"eth1"'],
+  ['(eth0) (eth1)', '::1 {{ GetInterfaceIP "eth0" }}{{ GetInterfaceIP "eth1" }}', '::1 10.0.0.4', '"eth1"'],
+])(
+  'on a host with %s, client_addr %s listens only on %s, with a warning',
+  (names, template, listeners, part) => {
+    const { config, warnings } = load(names, { bind_addr: '10.0.0.4', client_addr: template })
+    expect(config?.clientHosts.join(' ')).toBe(listeners)
+    expect(warnings.filter((warning) => warning.includes('selects no address'))).toEqual([
+      expect.stringContaining(part),
+    ])
+  },
+)
+
+test('several bridges without another address are named as the cause', () => {
+  expect(load('docker0 compose', {}).problems).toEqual([
+    expect.stringMatching(
+      /^Multiple private IPv4 .* only those of container bridges.* when the network is up/,
+    ),
+  ])
 })
 
 describe.each(['bind_addr', 'advertise_addr'])('%s', (key) => {

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { schemaKey, type AgentConfig } from '../../src/config/config.ts'
+import { hostReadingsKey, schemaKey, type AgentConfig } from '../../src/config/config.ts'
 import type { Host } from '../../src/config/host.ts'
 import { loadConfig } from '../../src/config/load.ts'
 import { features, schema } from '../../src/features/features.ts'
@@ -22,6 +22,7 @@ describe('defaults', () => {
     expect(load(client)).toEqual({
       config: {
         [schemaKey]: schema,
+        [hostReadingsKey]: [{ kind: 'name', name: 'web-1' }],
         // Each feature tests its own defaults.
         ...Object.fromEntries(
           features.flatMap(({ settings }) => (settings ? [[settings.name, expect.any(Object)]] : [])),

@@ -10,7 +10,7 @@ import { formatIp, networkOf } from '../../config/network.ts'
 /** Listing the interfaces takes milliseconds on a host with many containers. */
 const intervalMs = 10_000
 
-type Watched = Pick<AgentConfig, 'bindHost' | 'advertiseHost' | typeof hostReadingsKey>
+type Watched = Pick<AgentConfig, 'bindHost' | 'advertiseHost' | 'advertiseWanHost' | typeof hostReadingsKey>
 
 export class HostWatch {
   readonly #config: Watched
@@ -43,7 +43,8 @@ export class HostWatch {
 
   #lostAddresses(host: Host): readonly Condition[] {
     const present = new Set(allAddressesOf(host).map(({ ip }) => ip))
-    const own = [this.#config.advertiseHost, this.#config.bindHost].map((ip) => formatIp(networkOf(ip)))
+    const { advertiseHost, advertiseWanHost, bindHost } = this.#config
+    const own = [advertiseHost, advertiseWanHost, bindHost].map((ip) => formatIp(networkOf(ip)))
     for (const ip of own) if (!isLoopback(ip) && present.has(ip)) this.#assigned.add(ip)
     const lost = [...this.#assigned].filter((ip) => !present.has(ip))
     if (lost.length === 0) return []

@@ -2,7 +2,7 @@ import { isHostUnready, type AgentConfig } from '../../config/config.ts'
 import { recommendationsFor } from '../../config/exposure.ts'
 import { thisHost, type Host } from '../../config/host.ts'
 import { openNodeId } from '../../boot/identity.ts'
-import { agentFlagsOf, loadConfig, type Loaded } from '../../config/load.ts'
+import { agentFlagsOf, configLoader, loadConfig, type Loaded } from '../../config/load.ts'
 import { schema } from '../../features/features.ts'
 import { isFailure } from '../../base/failure.ts'
 import { runAgent } from '../agent/agent-run.ts'
@@ -28,11 +28,11 @@ export const agent: Command = {
     flags: { 'Flags of this command': agentFlagsOf(schema) },
   },
   async run(argv, cli) {
-    const load = (host: Host): Loaded => loadConfig(argv, host, schema)
+    const load = configLoader(argv, schema)
     const first = load(thisHost())
     if (first.help) return 'help'
     const prepared = await Promise.race([prepare(first, load, cli), ...stopsOfWait(first, cli)])
-    if (typeof prepared === 'string') return 1
+    if (typeof prepared === 'string') throw new CliError(`==> ${prepared}: the agent was not started`)
     const { atStart, config, nodeId } = prepared
     const identified = { ...config, nodeId }
     // Programs that read the log as JSON, line by line, cannot parse the banner.

@@ -57,7 +57,9 @@ test.concurrent.for(['TERM', 'INT', 'USR2'])(
     await waits(client!)
     await client!.signal('HUP')
     await client!.stop(signal)
-    expect(client!.log).toMatch(/waiting for an address[^\n]*\nexit code 1\n$/)
+    expect(client!.log).toMatch(
+      /waiting for an address[^\n]*\n==> SIG\w+: the agent was not started\nexit code 1\n$/,
+    )
   },
 )
 

@@ -1,6 +1,6 @@
 /** The gRPC ports. Release 0.3.0 accepted any value in these settings, so an invalid value logs a warning and opens no port. */
 import { formatAddress } from '../../../base/net/address.ts'
-import { isLoopback, isSocket, readAddresses, warnOfListenerGaps } from '../../../config/addresses.ts'
+import { isLoopback, isSocket, readAddresses, noteListenerGaps } from '../../../config/addresses.ts'
 import type { AgentConfig } from '../../../config/config.ts'
 import { needsToken } from '../../../config/exposure.ts'
 import { featureSettings, settingsOf } from '../../../config/feature-settings.ts'
@@ -126,7 +126,7 @@ function portOf(
   if ('problem' in found) return closed(`${settings.addresses.key}: ${found.problem}`)
   const all = text === '' ? resolver.get(clientListeners).filter((each) => !isSocket(each)) : found.ips
   if (all.length === 0) return closed(`${settings.addresses.key} has no address of this host`)
-  warnOfListenerGaps({ ...found, template: text }, resolver, settings.addresses.key)
+  noteListenerGaps({ ...found, template: text }, resolver, settings.addresses.key)
   const files = all.filter(isSocket).map((socket) => socket.replace(/^unix:(\/\/)?/, ''))
   return { port, hosts: all.filter((each) => !isSocket(each)), files }
 }
