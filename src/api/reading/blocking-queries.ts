@@ -28,6 +28,8 @@ interface NewerOptions extends WaitOptions {
   readonly isTooOld?: () => boolean
   /** Called every `aheadMsMax`. Returning true ends the wait. */
   readonly isIndexUnreachable?: (() => boolean) | undefined
+  /** Adds the whole sixteenth, for a query that ends itself at a time of its choice. */
+  readonly waitsLongest?: boolean
 }
 
 /**
@@ -70,7 +72,7 @@ export class BlockingQueries {
    */
   untilNewer(
     query: Query<unknown>,
-    { index, mode, waitMs, cancellation, isTooOld, isIndexUnreachable }: NewerOptions,
+    { index, mode, waitMs, cancellation, isTooOld, isIndexUnreachable, waitsLongest }: NewerOptions,
   ): Promise<void> {
     const { state, clock, random, onOutdated } = this.#parts
     const { restores } = state
@@ -113,7 +115,8 @@ export class BlockingQueries {
       let cancelIndexCheck = isIndexUnreachable && clock.after(aheadMsMax, checkIndex)
       let unwatch = this.#watch(query, wake)
       // The jitter is quantized, because Node.js keeps timers of equal duration in one list.
-      const cancelTimer = clock.after(waitMs * (1 + random.below(17) / 256), () => this.#later(end))
+      const jitter = (waitsLongest ? 16 : random.below(17)) / 256
+      const cancelTimer = clock.after(waitMs * (1 + jitter), () => this.#later(end))
       const forget = cancellation.onCancel(() => this.#later(end))
       const forgetAge = onOutdated?.(() => this.#later(outdated))
     })

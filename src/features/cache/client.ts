@@ -2,6 +2,7 @@
 import { join } from 'node:path'
 import { defaultNamespace } from '../../base/rules/namespace.ts'
 import type { RouteTable } from '../../api/routing/route-table.ts'
+import type { AgentConfig } from '../../config/config.ts'
 import { settingsOf } from '../../config/feature-settings.ts'
 import type { DirectoryLayer } from '../../dns/directory/directory.ts'
 import type { AgentTokens } from '../../ports/agent-tokens.ts'
@@ -11,6 +12,7 @@ import { aclSettings } from '../acl/settings.ts'
 import type { AgentBasics, FeatureOnAgent } from '../feature.ts'
 import { Cache } from './client/cache.ts'
 import { cachedDirectory } from './client/directory.ts'
+import { Offer } from './client/offer.ts'
 import { OwnNode } from './client/own/own-node.ts'
 import { Pins } from './client/pins.ts'
 import { CachedReads } from './client/reads.ts'
@@ -49,7 +51,8 @@ export async function openCache(agent: AgentBasics, ports: CachePorts): Promise<
   const settings = () => settingsOf(current.config, cacheSettings)
   const bytesMax = (): number => Math.ceil(settings().bytesMax * (inside?.share() ?? 1))
   const wallNowMs = Date.now
-  const cache = new Cache({ ask, clock, random, log, wallNowMs, acl, bytesMax })
+  const offer = new Offer(clock, () => configuredAgeMsMax(current.config))
+  const cache = new Cache({ ask, clock, random, log, wallNowMs, acl, bytesMax, offer })
   const scope = `${datacenter} ${acl.enabled ? 'with' : 'without'} access control`
   const saver = dataDir
     ? new Saver({ cache, file: join(dataDir, 'cache.jsonl'), scope, clock, wallNowMs, log })
@@ -74,6 +77,7 @@ export async function openCache(agent: AgentBasics, ports: CachePorts): Promise<
   })
   const readParts = {
     cache,
+    offer,
     ownNode,
     datacenter,
     defaults: config.queries,
@@ -104,4 +108,16 @@ export async function openCache(agent: AgentBasics, ports: CachePorts): Promise<
       if (removesFile) await saver?.remove()
     },
   }
+}
+
+/** The smallest age at which a setting keeps the cache from answering. */
+export function configuredAgeMsMax(config: AgentConfig): number {
+  const { enabled, cacheMs } = settingsOf(config, aclSettings)
+  const { allowStale, maxStaleMs } = config.dns
+  const { discoveryMaxStaleMs } = config.queries
+  return Math.min(
+    enabled ? cacheMs : Infinity,
+    allowStale ? maxStaleMs : Infinity,
+    discoveryMaxStaleMs > 0 ? discoveryMaxStaleMs : Infinity,
+  )
 }

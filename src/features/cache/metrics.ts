@@ -22,6 +22,11 @@ export const cacheMetrics = {
     kind: 'gauge',
     help: 'Distinct cache entries that this server streams; each change is encoded once per entry',
   },
+  'cache.confirm_interval': {
+    acrossNamespaces: 'max',
+    kind: 'gauge',
+    help: 'Longest time in ms between two confirmations of an idle cache; above 1,000 with over 2,000 hosts on this server',
+  },
   'cache.sent_bytes': { kind: 'counter', help: 'Bytes that this server sent to caches' },
 } as const satisfies MetricTable
 

@@ -10,8 +10,10 @@ export const streamPath = '/v1/internal/cache/stream'
 
 /** The maximum number of subjects per stream, and per cache. */
 export const subjectsMax = 4_096
-/** A server confirms a stream at least this often. */
+/** A server confirms a stream at least this often, unless both sides have agreed on a longer interval. */
 export const confirmMs = 1_000
+/** The longest such interval. With the age of the server's own state, answers stay below three seconds. */
+export const confirmMsMax = 2_800
 
 /**
  * Each kind stands for one query of the state. `rights` has no rows: it only keeps a token's permissions confirmed. The name of a
@@ -44,6 +46,8 @@ export interface StreamRequest {
   readonly known?: { readonly epoch: string; readonly applied: number } | undefined
   /** Makes the server check with its leader first in any case. */
   readonly needsLeader?: boolean | undefined
+  /** The longest interval between confirmations that the agent accepts. Absent: `confirmMs`. */
+  readonly offerMs?: number | undefined
 }
 
 /** The server ends the stream when any of this changes. */
@@ -102,6 +106,17 @@ export interface Confirmation {
   readonly position: number
   readonly knownLeader: boolean
   readonly lastContactMs: number
+  /**
+   * The interval that the server would like from now on. Absent while that is `confirmMs`. The next confirmation
+   * follows within `agreedIntervalMs`.
+   */
+  readonly intervalMs?: number | undefined
+}
+
+/** Both sides calculate this from what the other has sent, and so may get any value. */
+export function agreedIntervalMs(intervalMs: unknown, offerMs: unknown): number {
+  if (typeof intervalMs !== 'number' || typeof offerMs !== 'number') return confirmMs
+  return Math.max(confirmMs, Math.min(intervalMs, offerMs, confirmMsMax))
 }
 
 export type Message =

@@ -1,11 +1,10 @@
 /** The streams of one host in several namespaces are confirmed in one message. Each `TestServer` stands for a namespace. */
 import { expect, test } from 'vitest'
 import { streamRequest } from '../../../src/features/cache/protocol.ts'
-import { Pacer } from '../../../src/features/cache/server/pacer.ts'
 import type { Peer } from '../../../src/ports/request.ts'
 import { ManualClock } from '../../support/manual-clock.ts'
 import { settle } from '../../support/settle.ts'
-import { TestServer } from './world.ts'
+import { sharedParts, TestServer } from './world.ts'
 
 const connection = (): Peer => ({ address: '127.0.0.2', isLegacy: false })
 
@@ -28,9 +27,10 @@ function world() {
     await settle()
     return { timesMs, close: () => request.cancellation.cancel() }
   }
-  const pacer = new Pacer(clock, () => 2)
+  const shared = sharedParts(clock, 2)
+  const { pacer } = shared
   const serverOf = (namespace: string): TestServer => {
-    const server = new TestServer(clock, undefined, pacer)
+    const server = new TestServer(clock, undefined, shared)
     Object.assign(server.registry, { namespace })
     return server
   }
@@ -54,6 +54,16 @@ test.each([50, 250, 450, 650, 850])(
     for (const { timesMs } of [first, second]) expect(Math.max(...gapsOf(timesMs))).toBeLessThanOrEqual(1_050)
   },
 )
+
+test('so do the streams of two tokens in one namespace', async () => {
+  const { pass, follow, dev } = world()
+  const peer = connection()
+  const first = await follow(dev, peer)
+  await pass(450)
+  const second = await follow(dev, peer)
+  await pass(6_000)
+  expect(second.timesMs.slice(-4)).toEqual(first.timesMs.slice(-4))
+})
 
 test('the streams of different hosts keep their own times', async () => {
   const { pass, follow, dev, prod } = world()

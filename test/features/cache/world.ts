@@ -9,11 +9,13 @@ import { silentMetrics } from '../../../src/base/metrics.ts'
 import { seededRandom } from '../../../src/base/random.ts'
 import { agentLayers } from '../../../src/boot/layers.ts'
 import { Cache } from '../../../src/features/cache/client/cache.ts'
+import { Offer } from '../../../src/features/cache/client/offer.ts'
 import { OwnNode } from '../../../src/features/cache/client/own/own-node.ts'
 import { CachedReads } from '../../../src/features/cache/client/reads.ts'
 import { cacheRoutes } from '../../../src/features/cache/routes.ts'
+import { Hosts } from '../../../src/features/cache/server/hosts.ts'
 import { Pacer } from '../../../src/features/cache/server/pacer.ts'
-import { Publisher } from '../../../src/features/cache/server/publisher.ts'
+import { Publisher, type SharedParts } from '../../../src/features/cache/server/publisher.ts'
 import { meshCatalogHandlers } from '../../../src/features/mesh/catalog/server.ts'
 import * as overrideHandlers from '../../../src/features/overrides/handlers.ts'
 import { overrideRoutes } from '../../../src/features/overrides/routes.ts'
@@ -29,15 +31,23 @@ import { ManualClock } from '../../support/manual-clock.ts'
 import { classified, routes } from '../../support/routes.ts'
 import { settle } from '../../support/settle.ts'
 
+export const sharedParts = (clock: ManualClock, namespaces = 1): SharedParts => ({
+  pacer: new Pacer(clock, () => namespaces),
+  hosts: new Hosts(clock),
+})
+
 export class TestServer {
   readonly registry = new LocalRegistry()
   readonly api: ApiHandler
   readonly gauges = new Map<string, () => number | undefined>()
 
-  constructor(clock: ManualClock, access?: AccessControl, pacer = new Pacer(clock, () => 1)) {
+  readonly hosts: SharedParts['hosts']
+
+  constructor(clock: ManualClock, access?: AccessControl, shared = sharedParts(clock)) {
+    this.hosts = shared.hosts
     const metrics = { ...silentMetrics, gauge: this.gauges.set.bind(this.gauges) }
     const cacheHandlers: typeof queryHandlers = (core) =>
-      bindFeatureRoutes(cacheRoutes, undefined, new Publisher(core, metrics, pacer))
+      bindFeatureRoutes(cacheRoutes, undefined, new Publisher(core, metrics, shared))
     const parts = { registry: this.registry, clock, random: seededRandom(1), log, metrics, access, routes }
     const overrides: typeof queryHandlers = (core) =>
       bindFeatureRoutes(overrideRoutes, overrideHandlers, core)
@@ -98,6 +108,8 @@ export class TestHost {
   isFrozen = false
   /** What streams receive stays in a buffer until this resolves. */
   buffered: Promise<void> | undefined
+  /** The smallest age that the settings allow. */
+  configuredAgeMs = Infinity
   readonly #reads: CachedReads
   #connection = new Cancellation()
 
@@ -105,7 +117,8 @@ export class TestHost {
     const { downPolicy = 'extend-cache', tokenTtlMs = 30_000, discoveryMaxStaleMs = 0 } = settings
     const clock = (this.clock = settings.clock ?? new ManualClock())
     this.server = new TestServer(clock, settings.access)
-    const tools = { clock, random: seededRandom(2), log, metrics: silentMetrics }
+    const offer = new Offer(clock, () => this.configuredAgeMs)
+    const tools = { clock, random: seededRandom(2), log, metrics: silentMetrics, offer }
     const bytesMax = (): number => settings.bytesMax ?? 64 * 1_048_576
     const acl = { downPolicy, cacheMs: tokenTtlMs }
     this.cache = new Cache({ ...tools, ask: this.#openStream, wallNowMs: this.wallNowMs, acl, bytesMax })

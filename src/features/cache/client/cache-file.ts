@@ -5,7 +5,7 @@
 import { createHash } from 'node:crypto'
 import { forEachInSteps } from '../../../base/steps.ts'
 import { unknownAgeMs } from '../../../ports/scope.ts'
-import { isKeyKind, type Change, type Head, type Subject } from '../protocol.ts'
+import { confirmMs, isKeyKind, type Change, type Head, type Subject } from '../protocol.ts'
 import type { Cache, EntryRef } from './cache.ts'
 import { Entry, type Contact, type Content, type Origin } from './entry.ts'
 
@@ -87,7 +87,7 @@ export function restoreCache(cache: Cache, text: string, { scope, nowMs, wallNow
     entry.isRepeated = line.isRepeated
     entry.loadedAtMs = entry.createdAtMs
     const times = { heardAtMs: confirmed(line.heardAtMs), currentAtMs: confirmed(line.currentAtMs) }
-    entry.contact = { ...times, knownLeader: false, position: -1 }
+    entry.contact = { ...times, knownLeader: false, position: -1, intervalMs: confirmMs }
     // Time during which the agent was not running does not count as disuse.
     if (!line.isRepeated) entry.usedAtMs = nowMs
     cache.restore(line.tokenHash, line.head, entry)

@@ -23,6 +23,8 @@ export interface Contact {
   knownLeader: boolean
   /** The content includes every write up to this position of the log. -1 if it comes from disk. */
   position: number
+  /** The next confirmation follows within this time. */
+  intervalMs: number
 }
 
 /** The state and the permissions with which the content was read. */

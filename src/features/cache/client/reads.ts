@@ -16,7 +16,7 @@ import type { ApiReply } from '../../../ports/request.ts'
 import type { ClassifiedHandler, ClassifiedRequest } from '../../../ports/route.ts'
 import type { Tools } from '../../../ports/tools.ts'
 import type { Query } from '../../../state/reader.ts'
-import { isKeyKind } from '../protocol.ts'
+import { confirmMs, isKeyKind } from '../protocol.ts'
 import type { EntryRef } from './cache.ts'
 import { answerFrom, isKeyRead, subjectOf } from './endpoints.ts'
 import type { Contact, Content, Entry } from './entry.ts'
@@ -28,11 +28,14 @@ import {
   type ForwardParts,
   type LeaderContact,
 } from './forwarded-reads.ts'
+import type { Offer } from './offer.ts'
 import { OwnWrites } from './own/writes.ts'
 import { isRevocation } from './stream.ts'
 import { withWait } from '../../../ports/blocking-query.ts'
 
-export interface ReadParts extends ForwardParts, Tools {}
+export interface ReadParts extends ForwardParts, Tools {
+  readonly offer: Pick<Offer, 'noteLimit'>
+}
 
 type Wait = Pick<ReadOptions, 'index' | 'waitMs'>
 
@@ -126,6 +129,7 @@ export class CachedReads {
         ? this.#forwarded.read(call, options, writtenAtMs)
         : forward(request)
     }
+    this.#parts.offer.noteLimit(Math.min(scope.maxStaleMs, scope.maxAgeMs))
     // Following a key costs more than reading it once.
     const held = cache.use(tokenOf(request), subject, isKey && !isCached ? 'again' : 'now')
     return held ? this.#readEntry(held, call, options) : this.#forward(request)
@@ -252,15 +256,24 @@ export class CachedReads {
     return this.#until(entry, isOver, { waitMs: 2 * timeoutMs, cancellation: call.request.cancellation })
   }
 
-  /** Also ends when the entry may no longer serve the read, so that the read is forwarded. */
+  /**
+   * Also ends when the entry may no longer serve the read, so that the read is forwarded.
+   *
+   * consul-template sends no limit, but repeats a query at the leader if the answer is over 2 s old. Under a long
+   * interval, a quarter of its queries would end like that. So one whose time is up waits for the next confirmation,
+   * for at most the sixteenth that is otherwise added at random.
+   */
   #untilChanged(held: EntryRef, call: Call, { index, waitMs }: Wait): Promise<void> {
     const { view, entry } = held
     const { generation } = entry.content as Content
-    const { ownNode } = this.#parts
+    const { ownNode, clock } = this.#parts
     const firstIndex = this.#indexOf(held)
     entry.isRepeated = entry.isWatched = true
+    const awaitsConfirmation = (entry.contact as Contact).intervalMs > confirmMs
+    const timeUpAtMs = awaitsConfirmation ? clock.nowMs() + waitMs : Infinity
     const isOver = (): boolean => {
       if (view.statusOf(entry) === 'loading') return false
+      if ((entry.contact as Contact).heardAtMs >= timeUpAtMs) return true
       const content = entry.content as Content
       if (content.generation !== generation || !this.#accepted(held, call)) return true
       const shown = ownNode.shown(held)
@@ -273,6 +286,7 @@ export class CachedReads {
     return this.#until(entry, isOver, {
       waitMs,
       cancellation,
+      waitsLongest: awaitsConfirmation,
       ...(firstIndex < index && { isIndexUnreachable }),
     })
   }
@@ -283,6 +297,7 @@ export class CachedReads {
     options: {
       readonly waitMs: number
       readonly cancellation: Cancellation
+      readonly waitsLongest?: boolean
       readonly isIndexUnreachable?: () => boolean
     },
   ): Promise<void> {

@@ -8,6 +8,7 @@ import { ReplyError } from '../../../base/reply-error.ts'
 import type { Stop } from '../../../base/stop.ts'
 import type { ApiHandler, ApiReply } from '../../../ports/request.ts'
 import {
+  agreedIntervalMs,
   confirmMs,
   LineReader,
   streamRequest,
@@ -19,6 +20,7 @@ import {
   type Subject,
 } from '../protocol.ts'
 import type { Contact, Entry, Origin } from './entry.ts'
+import type { Offer } from './offer.ts'
 
 /** Readers wait this long for a stream that is being opened, before they take what the cache has. */
 const startMs = 1_000
@@ -43,6 +45,7 @@ export interface StreamParts {
   readonly ask: ApiHandler
   readonly clock: Clock
   readonly random: Random
+  readonly offer: Pick<Offer, 'ms'>
 }
 
 /** The cache of one token, as its streams see it. */
@@ -64,6 +67,9 @@ interface Attempt {
   readonly entries: ReadonlyMap<Subject, Entry>
   readonly beganAtMs: number
   readonly renewAtMs: number
+  readonly offerMs: number | undefined
+  /** The interval that the server would like, as its last confirmation has it. */
+  wantedMs?: number | undefined
   /** The server follows an entry that has left the stream. */
   hasRemoved?: true
   receivedAtMs: number
@@ -146,7 +152,13 @@ export class Stream {
     const attempt = this.#attempt
     if (!attempt) return
     if (nowMs - attempt.receivedAtMs > silentMsMax) this.#fail(`the server was silent for ${silentMsMax} ms`)
-    else if (nowMs > attempt.renewAtMs && attempt.hasRemoved) this.reopen()
+    else if ((nowMs > attempt.renewAtMs && attempt.hasRemoved) || this.#hasOtherOffer(attempt)) this.reopen()
+  }
+
+  /** Only if that changes the interval, so the streams of a server with few hosts stay as they are. */
+  #hasOtherOffer({ wantedMs, offerMs }: Attempt): boolean {
+    if (wantedMs === undefined) return false
+    return agreedIntervalMs(wantedMs, this.#parts.offer.ms) !== agreedIntervalMs(wantedMs, offerMs)
   }
 
   stop(): void {
@@ -164,19 +176,22 @@ export class Stream {
 
   /** Closes the old stream first, so that the versions in the request stay those of the entries. */
   async #open(): Promise<void> {
-    const { ask, clock, random } = this.#parts
+    const { ask, clock, random, offer } = this.#parts
     const { secret, rightsOrigin } = this.#owner
     this.#isScheduled = this.#isIncomplete = false
     this.#close()
     const entries = [...this.entries].filter(this.#isWanted)
     if (secret === undefined || entries.length === 0) return
-    const request = streamRequest(requestFor(entries, rightsOrigin, this.#leaderAttempts-- > 0), secret)
+    const { ms: offerMs } = offer
+    const asked = requestFor(entries, rightsOrigin, this.#leaderAttempts-- > 0)
+    const request = streamRequest({ ...asked, offerMs }, secret)
     const nowMs = clock.nowMs()
     const attempt: Attempt = (this.#attempt = {
       cancellation: request.cancellation,
       entries: new Map(entries.map((entry) => [entry.subject, entry])),
       beganAtMs: nowMs,
       renewAtMs: nowMs + renewMs * (1 + random.next() / 2),
+      offerMs,
       receivedAtMs: nowMs,
       head: { epoch: '' },
       contact: undefined,
@@ -195,7 +210,8 @@ export class Stream {
     const lines = new LineReader<Message>()
     for await (const chunk of reply.stream) {
       const [fromMs, untilMs] = [attempt.receivedAtMs, this.#parts.clock.nowMs()]
-      if (untilMs - fromMs > 2 * confirmMs) attempt.silence = { fromMs, untilMs }
+      const intervalMs = attempt.contact?.intervalMs ?? confirmMs
+      if (untilMs - fromMs > intervalMs + confirmMs) attempt.silence = { fromMs, untilMs }
       attempt.receivedAtMs = untilMs
       for (const message of lines.read(chunk)) if (this.#attempt === attempt) this.#receive(attempt, message)
     }
@@ -226,14 +242,19 @@ export class Stream {
     entry.wake()
   }
 
-  #confirm(attempt: Attempt, { applied, position, knownLeader, lastContactMs }: Confirmation): void {
+  #confirm(attempt: Attempt, confirmation: Confirmation): void {
+    const { applied, position, knownLeader, lastContactMs } = confirmation
+    attempt.wantedMs = confirmation.intervalMs
+    const intervalMs = agreedIntervalMs(attempt.wantedMs, attempt.offerMs)
     const heardAtMs = this.#parts.clock.nowMs()
     const { silence } = attempt
     const sentAtMs = silence && heardAtMs - silence.untilMs < backlogMs ? silence.fromMs : heardAtMs
-    const latest = { heardAtMs, currentAtMs: sentAtMs - lastContactMs, knownLeader, position }
+    const latest = { heardAtMs, currentAtMs: sentAtMs - lastContactMs, knownLeader, position, intervalMs }
     if (attempt.contact) {
       const currentAtMs = Math.max(latest.currentAtMs, attempt.contact.currentAtMs)
       Object.assign(attempt.contact, latest, { currentAtMs })
+      // A blocking query whose time is up may be waiting for this.
+      if (intervalMs > confirmMs) for (const entry of this.entries) if (entry.waiting > 0) entry.wake()
       return
     }
     const entries = [...attempt.entries.values()].filter((entry) => this.entries.has(entry) && entry.origin)

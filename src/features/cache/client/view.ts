@@ -4,8 +4,8 @@ import { confirmMs, type Head, type Subject } from '../protocol.ts'
 import type { Contact, Entry, Origin } from './entry.ts'
 import { Stream, type StreamOwner, type StreamParts } from './stream.ts'
 
-/** An entry counts as confirmed for this long after a confirmation. */
-const confirmedMs = 3 * confirmMs
+/** An entry counts as confirmed until its next confirmation is overdue by this much. */
+const overdueMsMax = 2 * confirmMs
 /** New entries join the main stream after this time, or when there are this many. */
 const [recentMs, recentMax] = [3_000, 64]
 /** A negative result is cached for this long, because one DNS query may need it several times. */
@@ -108,8 +108,9 @@ export class View implements StreamOwner {
 
   /** Whether a server sends the changes of this entry now. */
   isConfirmed(entry: Entry): boolean {
-    const sinceMs = this.#parts.clock.nowMs() - (entry.contact?.heardAtMs ?? -Infinity)
-    return sinceMs < confirmedMs && entry.contact?.position !== -1 && !this.isDown(entry)
+    const { contact } = entry
+    if (!contact || contact.position === -1 || this.isDown(entry)) return false
+    return this.#parts.clock.nowMs() - contact.heardAtMs < contact.intervalMs + overdueMsMax
   }
 
   isDown(entry: Entry): boolean {

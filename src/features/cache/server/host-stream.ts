@@ -4,24 +4,34 @@ import type { Rights } from '../../../api/rights.ts'
 import { RegistryError } from '../../../base/failure.ts'
 import type { Meter } from '../../../base/metrics.ts'
 import type { SendNow } from '../../../ports/request.ts'
-import { confirmMs, encodeMessage, type Head, type StreamRequest, type Subject } from '../protocol.ts'
+import {
+  agreedIntervalMs,
+  confirmMs,
+  encodeMessage,
+  type Head,
+  type StreamRequest,
+  type Subject,
+} from '../protocol.ts'
 import { refusalOf } from './feed.ts'
 import type { Feeds, Subscription } from './feeds.ts'
+import type { Hosts } from './hosts.ts'
 import type { Pacer } from './pacer.ts'
+import { quietMsFor } from './schedule.ts'
 import { sourceOf } from './sources.ts'
 
 /** Shorter lines are copied into one chunk. Longer ones are shared between all hosts. */
 const joinedBytesMax = 16_384
 /**
- * A stream that has been quiet for this long joins the next message of its connection. That is under half the time between
- * two confirmations, so of any two streams, one is always ready to join the other.
+ * A stream that has been quiet for this share of its interval joins the next message of its connection. That is under half
+ * the time between two confirmations, so of any two streams, one is always ready to join the other.
  */
-const joinsAfterMs = 0.4 * confirmMs
+const joinsAfter = 0.4
 
 export interface StreamParts {
   readonly context: RegistryContext
   readonly feeds: Feeds
   readonly pacer: Pacer
+  readonly hosts: Hosts<HostStream>
   readonly sentBytes: Meter
 }
 
@@ -34,7 +44,8 @@ interface Followed {
 export class HostStream {
   readonly head: Head
   readonly openedAtMs: number
-  sentAtMs: number
+  /** The longest interval between confirmations that the host accepts. */
+  readonly offerMs: number
   /** The streams on the same connection, in all namespaces. */
   neighbours: Iterable<HostStream> = []
   /** Undefined unless the reader is the connection itself. */
@@ -44,13 +55,18 @@ export class HostStream {
   readonly #followed: Followed[] = []
   readonly #changed = new Set<Followed>()
   #lines: Buffer[]
+  #sentAtMs: number
+  #checkedAtMs: number
+  /** The host expects the next confirmation within this time after the last. */
+  #promisedMs = confirmMs
   #isEnded = false
   #error: unknown
   /** Set while the stream waits for something to send. */
   #resume: (() => void) | undefined
 
-  constructor(parts: StreamParts, rights: Rights, epoch: string) {
+  constructor(parts: StreamParts, rights: Rights, epoch: string, offerMs = confirmMs) {
     this.#parts = parts
+    this.offerMs = offerMs
     this.#rights = rights
     const { authorizer } = rights
     const readsAll =
@@ -58,13 +74,22 @@ export class HostStream {
       (['node', 'service'] as const).filter((each) => authorizer.allowsAllBelow(each, 'read', ''))
     this.head = { epoch, rights: authorizer?.id, readsAll, expiresAtMs: rights.expiresAtMs }
     this.#lines = [encodeMessage({ head: this.head })]
-    this.openedAtMs = this.sentAtMs = parts.context.clock.nowMs()
+    this.openedAtMs = this.#sentAtMs = this.#checkedAtMs = parts.context.clock.nowMs()
   }
 
   /** Resolves when every subject can be sent. Call `close` if it rejects. */
   async subscribe(subjects: StreamRequest['subjects']): Promise<void> {
     for (const [subject, version] of new Map(subjects)) this.#follow(subject, version)
     await Promise.all(this.#followed.flatMap(({ subscription }) => subscription.ready ?? []))
+  }
+
+  /** `intervalMs`: what the server would like now. It may be shorter than the promise, but never applies beyond it. */
+  tick(nowMs: number, intervalMs: number): void {
+    if (nowMs - this.#sentAtMs >= quietMsFor(Math.min(intervalMs, this.#promisedMs))) return this.wake()
+    // A revoked token must not wait for a longer interval.
+    if (!this.#resume || nowMs - Math.max(this.#sentAtMs, this.#checkedAtMs) < quietMsFor(confirmMs)) return
+    this.#checkedAtMs = nowMs
+    if (!this.#hasSameRightsNow()) this.wake()
   }
 
   /** Sends the changes so far, and a confirmation. */
@@ -99,18 +124,17 @@ export class HostStream {
   }
 
   /**
-   * A host has a stream for each of its namespaces, and each must be confirmed every second. Those messages
+   * A host has a stream for each of its namespaces and tokens, and each must be confirmed. Those messages
    * are most of an idle server's work, and cost the same however little they carry. The link puts all that is
-   * sent in one turn into one message, so the host's other namespaces are confirmed early, with this one.
+   * sent in one turn into one message, so the host's other streams are confirmed early, with this one.
    */
   readonly #send = (): number => {
-    const { registry, clock } = this.#parts.context
-    const quietSinceMs = clock.nowMs() - joinsAfterMs
+    const nowMs = this.#parts.context.clock.nowMs()
     let streams = 1
     this.#sendBatch()
     for (const other of this.neighbours) {
-      const isElsewhere = other.#parts.context.registry !== registry
-      if (!isElsewhere || !other.#resume || other.sentAtMs > quietSinceMs) continue
+      if (other === this || !other.#resume || nowMs - other.#sentAtMs < joinsAfter * other.#promisedMs)
+        continue
       other.#sendBatch()
       streams++
     }
@@ -125,7 +149,7 @@ export class HostStream {
     if (!line || !this.sendNow?.(line)) return this.#resumeNow()
     pacer.remove(context.registry.namespace, this.#send)
     sentBytes.add(line.length)
-    this.sentAtMs = context.clock.nowMs()
+    this.#sentAtMs = context.clock.nowMs()
   }
 
   #resumeNow(): void {
@@ -176,9 +200,15 @@ export class HostStream {
     }
   }
 
+  /** The caller sends it, or else the next one at once. */
   #confirmation(position: number, contact = this.#parts.context.registry.contact()): Buffer {
-    const { applied } = this.#parts.context.registry.state
-    return encodeMessage({ confirm: { applied, position, ...contact } })
+    const { context, hosts } = this.#parts
+    const { intervalMs: wantedMs } = hosts
+    this.#promisedMs = agreedIntervalMs(wantedMs, this.offerMs)
+    const intervalMs = wantedMs > confirmMs ? wantedMs : undefined
+    return encodeMessage({
+      confirm: { applied: context.registry.state.applied, position, ...contact, intervalMs },
+    })
   }
 
   async #nextBatch(): Promise<readonly Buffer[]> {
@@ -196,7 +226,7 @@ export class HostStream {
       lines.push(...update.lines)
     }
     lines.push(this.#confirmation(position, contact))
-    this.sentAtMs = context.clock.nowMs()
+    this.#sentAtMs = context.clock.nowMs()
     return lines
   }
 

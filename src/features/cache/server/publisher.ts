@@ -8,32 +8,16 @@ import { jsonExcess } from '../../../base/syntax/json-limits.ts'
 import type { Metrics } from '../../../base/metrics.ts'
 import type { Stop } from '../../../base/stop.ts'
 import { observeEnd } from '../../../base/stream-end.ts'
-import { outdatedMs, type ApiReply, type Peer } from '../../../ports/request.ts'
-import { confirmMs, subjectsMax, type StreamRequest } from '../protocol.ts'
+import { outdatedMs, type ApiReply } from '../../../ports/request.ts'
+import { subjectsMax, type StreamRequest } from '../protocol.ts'
 import { catchUpWith, epochOf } from './epoch.ts'
 import { Feeds } from './feeds.ts'
 import { HostStream, type StreamParts } from './host-stream.ts'
-import type { Pacer } from './pacer.ts'
+import { tickMs } from './schedule.ts'
 
 const streamsMax = 50_000
-/** A stream is confirmed at every third tick, so a third of all streams send together. */
-const tickMs = 0.3 * confirmMs
-const quietMsMax = 2.5 * tickMs
-/** Each message looks at its neighbours. A server that forwards for others has thousands of streams on one connection. */
-const neighboursMax = 16
 
-/** By connection, in all namespaces. */
-const neighbourhoods = new WeakMap<Peer, Set<HostStream>>()
-
-/** Returns the function that takes the stream out again. */
-function joinNeighbours(stream: HostStream, peer: Peer | undefined): Stop | undefined {
-  if (!peer) return undefined
-  const neighbours = neighbourhoods.get(peer) ?? new Set()
-  if (neighbours.size >= neighboursMax) return undefined
-  neighbourhoods.set(peer, neighbours.add(stream))
-  stream.neighbours = neighbours
-  return () => void neighbours.delete(stream)
-}
+export type SharedParts = Pick<StreamParts, 'pacer' | 'hosts'>
 
 export class Publisher {
   readonly #parts: StreamParts
@@ -41,13 +25,14 @@ export class Publisher {
   #cancelTimer: Stop | undefined
   #ticks = 0
 
-  constructor(context: RegistryContext, metrics: Metrics, pacer: Pacer) {
+  constructor(context: RegistryContext, metrics: Metrics, shared: SharedParts) {
     const feeds = new Feeds(context.registry.state, context.clock)
     const sentBytes = metrics.meter('cache.sent_bytes')
-    this.#parts = { context, feeds, pacer, sentBytes }
+    this.#parts = { ...shared, context, feeds, sentBytes }
     metrics.gauge('cache.streams', () => this.#streams.size)
     metrics.gauge('cache.subscriptions', () => feeds.subscriptions)
     metrics.gauge('cache.feeds', () => feeds.size)
+    metrics.gauge('cache.confirm_interval', () => shared.hosts.intervalMs)
   }
 
   async open({ request, rights }: Call): Promise<ApiReply> {
@@ -61,10 +46,11 @@ export class Publisher {
     if (this.#streams.size >= streamsMax) {
       throw failure('api.busy', { reason: `${streamsMax} caches already follow this server` })
     }
-    const stream = new HostStream(this.#parts, rights, epochOf(context.registry))
-    const leaveNeighbours = joinNeighbours(stream, request.peer)
+    const stream = new HostStream(this.#parts, rights, epochOf(context.registry), asked.offerMs)
+    const { neighbours, remove } = this.#parts.hosts.add(stream, request.peer ?? stream)
+    stream.neighbours = neighbours
     const close = (): void => {
-      leaveNeighbours?.()
+      remove()
       this.#streams.delete(stream)
       stream.close()
     }
@@ -90,7 +76,8 @@ export class Publisher {
   }
 
   readonly #tick = (): void => {
-    const { context, feeds } = this.#parts
+    const { context, feeds, hosts } = this.#parts
+    const { intervalMs } = hosts
     const { registry, clock } = context
     const nowMs = clock.nowMs()
     const epoch = epochOf(registry)
@@ -98,7 +85,7 @@ export class Publisher {
     const isOutdated = registry.contact().lastContactMs > outdatedMs
     for (const stream of this.#streams) {
       if (stream.head.epoch !== epoch || (isOutdated && nowMs - stream.openedAtMs > outdatedMs)) stream.end()
-      else if (nowMs - stream.sentAtMs >= quietMsMax) stream.wake()
+      else stream.tick(nowMs, intervalMs)
     }
     if (++this.#ticks % 3 === 0) feeds.sweep()
     const isIdle = this.#streams.size === 0 && feeds.size === 0
@@ -116,7 +103,7 @@ export function parseStreamRequest(body: Buffer): StreamRequest {
   } catch {
     throw badRequest('the body is not JSON; expected {"subjects": [["service:web", ""]]}')
   }
-  const { subjects, known, needsLeader } = json ?? {}
+  const { subjects, known, needsLeader, offerMs } = json ?? {}
   if (!Array.isArray(subjects) || !subjects.every(isSubjectWithVersion)) {
     throw badRequest('subjects: expected a list of pairs such as ["service:web", ""]')
   }
@@ -124,11 +111,16 @@ export function parseStreamRequest(body: Buffer): StreamRequest {
     throw badRequest(`subjects: expected at most ${subjectsMax}, got ${subjects.length}`)
   }
   const { epoch, applied } = (known ?? {}) as Partial<NonNullable<StreamRequest['known']>>
-  if (known === undefined) return { subjects, needsLeader: needsLeader === true }
+  const asked = {
+    subjects,
+    needsLeader: needsLeader === true,
+    ...(typeof offerMs === 'number' && { offerMs }),
+  }
+  if (known === undefined) return asked
   if (typeof epoch !== 'string' || typeof applied !== 'number') {
     throw badRequest('known: expected {"epoch": "…", "applied": 0}')
   }
-  return { subjects, known: { epoch, applied }, needsLeader: needsLeader === true }
+  return { ...asked, known: { epoch, applied } }
 }
 
 function isSubjectWithVersion(pair: unknown): pair is StreamRequest['subjects'][number] {
