@@ -11,7 +11,7 @@ import type { ApiHandler } from '../ports/request.ts'
 import type { Tools } from '../ports/tools.ts'
 import type { LocalServices } from './local/local-services.ts'
 import { openLocalAgent } from './local/open.ts'
-import { reportCoordinate } from './membership/coordinate-reports.ts'
+import { CoordinateReporter } from './membership/coordinate-reports.ts'
 import { onSyncRequest } from './membership/sync-requests.ts'
 import { taggedAddressesOf } from './membership/tagged-addresses.ts'
 import { followEvents, onNewLeader } from './membership/user-events.ts'
@@ -48,9 +48,10 @@ export function startHost(local: LocalServices, parts: HostParts, shutdown: Shut
   local.start()
   shutdown.push(() => local.stop())
   // The first listeners receive all events since the pool was opened, if they are added in one turn of the event loop.
-  syncWithNewServers(local, parts)
+  const coordinates = new CoordinateReporter({ pool, catalog, clock, random, log })
+  syncWithNewServers(local, parts, () => coordinates.reportAgain())
   const events = receiveEvents(local, parts)
-  if (config.coordinates) shutdown.push(reportCoordinate({ pool, catalog, clock, random, log }))
+  if (config.coordinates) shutdown.push(coordinates.start())
   return { local, events }
 }
 
@@ -87,13 +88,25 @@ export function openLocal(
   )
 }
 
-/** Compares the catalog entries of this node again when there is a new leader or server, or the leader requests it. */
-function syncWithNewServers(local: LocalServices, { pool, server, onSyncRequestIn }: HostParts): void {
+/**
+ * Compares the catalog entries of this node again when there is a new leader or server, or the leader requests it.
+ * `onDoubt` runs if there is a new leader, or the catalog may have lost this node.
+ */
+function syncWithNewServers(
+  local: LocalServices,
+  { pool, server, onSyncRequestIn }: HostParts,
+  onDoubt: () => void,
+): void {
   server?.onNewLeader(() => local.syncSoon())
-  onNewLeader(pool, (hasNewState) => local.syncSoon({ isPrecaution: !hasNewState }))
-  onSyncRequest(pool, (namespace) =>
-    namespace === undefined ? local.syncOnRequest() : onSyncRequestIn?.(namespace),
-  )
+  onNewLeader(pool, (hasNewState) => {
+    onDoubt()
+    local.syncSoon({ isPrecaution: !hasNewState })
+  })
+  onSyncRequest(pool, (namespace) => {
+    if (namespace !== undefined) return onSyncRequestIn?.(namespace)
+    onDoubt()
+    local.syncOnRequest()
+  })
   pool.onEvent(({ kind, member }) => {
     if (!server && kind === 'join' && member.tags['role'] === 'consul') local.syncSoon({ isPrecaution: true })
   })

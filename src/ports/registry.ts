@@ -55,8 +55,8 @@ export interface RegistryWriter {
   ): Promise<{ readonly index: number; readonly result: CommandResult }>
   /** Leader only: restarts the TTL of a session. Resolves with undefined if the session has ended. */
   renewSession(id: string): Promise<SessionRecord | undefined>
-  /** Leader only. Coordinates are written in batches, after a short time. */
-  updateCoordinate(update: NodeCoordinate): void
+  /** Leader only. Coordinates are written in batches, after a short time. See `keptCoordinateHeader`. */
+  updateCoordinate(update: NodeCoordinate, options?: { readonly isKept: boolean }): void
   /** Leader only: someone other than the node's agent has changed or removed its entries. The node's agent, if any, is notified. */
   noteForeignChange(node: string): void
   /** Wall-clock milliseconds, which are added to commands before they are proposed. */

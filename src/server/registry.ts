@@ -195,8 +195,8 @@ export class ServerRegistry implements Registry {
     this.foreignChanges.notify(node)
   }
 
-  updateCoordinate(update: NodeCoordinate): void {
-    this.#coordinates.note(update)
+  updateCoordinate(update: NodeCoordinate, options?: { readonly isKept: boolean }): void {
+    this.#coordinates.note(update, options)
   }
 
   keyedPools(): readonly KeyedPool[] {

@@ -1,38 +1,108 @@
 /** The way of a coordinate into the catalog. */
 import { expect, test } from 'vitest'
-import { reportCoordinate } from '../../src/agent/membership/coordinate-reports.ts'
+import { CoordinateReporter } from '../../src/agent/membership/coordinate-reports.ts'
 import { CoordinateBatches } from '../../src/server/leader/coordinate-batches.ts'
 import { silentLogger as log } from '../../src/base/logger.ts'
-import type { GossipPool, PoolMember } from '../../src/gossip/index.ts'
+import type { PoolMember } from '../../src/gossip/index.ts'
 import type { Command, NodeCoordinate, SetCoordinatesCommand } from '../../src/state/index.ts'
 import { aCoordinate, aNode, Registry } from '../state/builders.ts'
 import { registryWorld } from '../support/api-world.ts'
 import { ManualClock } from '../support/manual-clock.ts'
+import { settle } from '../support/settle.ts'
 
-/** How many reports come in ten minutes from one agent of so many. */
-async function reportsOf(agents: number): Promise<readonly NodeCoordinate[]> {
+const at = (node: string, seconds: number): NodeCoordinate => ({ node, coordinate: aCoordinate(seconds) })
+
+/** One agent of so many, whose coordinate is `place.seconds` away from all others. */
+function agent({ agents = 3, isStored = true, isOldLeader = false, seconds = 0.001 } = {}) {
   const { api, registry } = registryWorld()
   const clock = new ManualClock()
-  const member: Partial<PoolMember> = { name: 'n1' }
-  const pool = {
-    self: () => member,
-    members: () => Array(agents).fill(member),
-    coordinate: () => aCoordinate(0.5),
+  const place = { seconds }
+  const store = () => {
+    registry.apply({
+      type: 'register',
+      node: aNode({ name: 'n1' }),
+      skipNodeUpdate: false,
+      service: undefined,
+      checks: [],
+    })
+    registry.apply({ type: 'set-coordinates', coordinates: [at('n1', seconds)] })
   }
-  const random = { next: () => 0.5, below: () => 0 }
-  const stop = reportCoordinate({ pool: pool as unknown as GossipPool, catalog: api, clock, random, log })
-  for (let second = 0; second < 600; second++) clock.advance(1_000)
-  stop()
-  clock.advance(600_000)
-  await Promise.resolve()
-  return registry.noted
+  if (isStored) store()
+  const members = Array.from({ length: agents }, (_, number) => ({ name: `n${number + 1}` }) as PoolMember)
+  const reporter = new CoordinateReporter({
+    pool: {
+      self: () => members[0]!,
+      members: () => members,
+      coordinate: () => aCoordinate(place.seconds),
+      coordinateOf: () => aCoordinate(0),
+    },
+    catalog: (request) => api(isOldLeader ? { ...request, headers: {} } : request),
+    clock,
+    random: { next: () => 0.5, below: () => 0 },
+    log,
+  })
+  const stop = reporter.start()
+  /** An interval has 22.5 s in a small cluster. */
+  const reportsIn = async (durationSeconds: number, everySecond = () => {}): Promise<number> => {
+    for (let second = 0; second < durationSeconds; second++) {
+      everySecond()
+      clock.advance(1_000)
+      await settle()
+    }
+    return registry.noted.splice(0).length
+  }
+  return { reporter, place, store, stop, reportsIn, registry, clock }
 }
 
-test('an agent reports its coordinate regularly, less often in larger clusters', async () => {
-  const few = await reportsOf(3)
-  expect(few[0]).toEqual({ node: 'n1', coordinate: aCoordinate(0.5) })
-  expect(few).toHaveLength(26)
-  expect(await reportsOf(6_400)).toHaveLength(4)
+test('an agent reports its coordinate until it is stopped', async () => {
+  const { clock, registry, stop, reportsIn } = agent({ seconds: 0.5 })
+  clock.advance(22_500)
+  await settle()
+  expect(registry.noted.splice(0)).toEqual([at('n1', 0.5)])
+  stop()
+  expect(await reportsIn(600)).toBe(0)
+})
+
+test.each([
+  ['to a leader of 0.10.0', { isOldLeader: true }, 26],
+  ['to that leader of a large cluster', { isOldLeader: true, agents: 6_400 }, 4],
+  ['while the catalog lacks the coordinate', { isStored: false }, 26],
+  ['while the coordinate stays', {}, 4],
+])('the reports of ten minutes %s', async (_, given, count) => {
+  expect(await agent(given).reportsIn(600)).toBe(count)
+})
+
+test('in a very large cluster, a report is repeated before the leader forgets it', async () => {
+  const { reportsIn } = agent({ agents: 20_000 })
+  expect(await reportsIn(470)).toBe(1)
+  expect(await reportsIn(1_500)).toBe(1)
+})
+
+test.each([
+  ['jitter on a LAN', 0.000_2, 0.000_6, 0],
+  ['a move to another zone', 0.000_3, 0.001_5, 1],
+  ['jitter between regions', 0.08, 0.085, 0],
+  ['a move between regions', 0.08, 0.04, 1],
+])('%s', async (_, from, to, reports) => {
+  const { place, reportsIn } = agent({ seconds: from })
+  await reportsIn(23)
+  place.seconds = to
+  expect(await reportsIn(100)).toBe(reports)
+})
+
+test('an agent that keeps moving reports at every interval', async () => {
+  const { place, reportsIn } = agent()
+  expect(await reportsIn(200, () => (place.seconds *= 1.04))).toBe(8)
+})
+
+test('after a doubt, an agent reports until the catalog has its coordinate again', async () => {
+  const { reporter, registry, store, reportsIn } = agent()
+  await reportsIn(23)
+  registry.apply({ type: 'deregister', node: 'n1', serviceId: '', checkId: '' })
+  reporter.reportAgain()
+  expect(await reportsIn(68)).toBe(3)
+  store()
+  expect(await reportsIn(100)).toBe(1)
 })
 
 interface Leader {
@@ -52,8 +122,6 @@ function leaderWith(...nodes: readonly string[]): Leader {
   }
   return { batches: new CoordinateBatches({ clock, state: registry.store, write }), clock, written }
 }
-
-const at = (node: string, seconds: number): NodeCoordinate => ({ node, coordinate: aCoordinate(seconds) })
 
 test('first coordinates that come together are written together, the latest of each node', () => {
   const { batches, clock, written } = leaderWith('a', 'b')
@@ -82,6 +150,25 @@ test('later coordinates are written together when distances have changed, and ot
   report(9, 10, 20)
   clock.advance(60_000)
   expect(written.slice(1)).toEqual([[at('a', 9), at('b', 10), at('c', 20)]])
+})
+
+test('a node that moves is compared and written with the kept reports of silent ones, for forty minutes', () => {
+  const { batches, clock, written } = leaderWith('a', 'b', 'c')
+  const report = (node: string, seconds: number) => batches.note(at(node, seconds), { isKept: true })
+  for (const drift of [0, 5]) {
+    ;['a', 'b', 'c'].forEach((node, place) => report(node, drift + place))
+    clock.advance(60_000)
+  }
+  report('c', 20)
+  clock.advance(60_000)
+  expect(written.slice(1)).toEqual([[at('a', 5), at('b', 6), at('c', 20)]])
+  for (let minute = 0; minute < 45; minute++) {
+    report('b', 6)
+    clock.advance(60_000)
+  }
+  report('c', 90)
+  clock.advance(60_000)
+  expect(written.slice(2)).toEqual([[at('b', 6), at('c', 90)]])
 })
 
 test('where distances change all the time, the pauses between writes grow to an hour', () => {

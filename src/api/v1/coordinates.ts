@@ -1,5 +1,6 @@
 /** Network coordinates of nodes. Their distances are round-trip times in seconds. */
 import { compareKeys } from '../../base/order.ts'
+import { keptCoordinateHeader } from '../../ports/coordinate-reports.ts'
 import type { ApiReply } from '../../ports/request.ts'
 import { failure } from '../../base/failure.ts'
 import type { NodeCoordinate } from '../../state/records.ts'
@@ -74,7 +75,7 @@ const readUpdate = object(
   { unknown: 'ignored' },
 )
 
-/** Responds before the write. A lost update is soon followed by the next. */
+/** Responds before the write. An agent repeats its report until the catalog has a coordinate. */
 export function update({ registry }: RegistryContext, { request, rights }: Call): ApiReply {
   const { Node: node, Segment: segment, Coord: place } = decodeBody(request.body, readUpdate)
   if (!place) throw failure('api.bad-request', { reason: 'Request decode failed: Coord is missing' })
@@ -82,6 +83,10 @@ export function update({ registry }: RegistryContext, { request, rights }: Call)
     throw failure('api.failed', { reason: 'Network segments are not supported in this version of Consul' })
   if (place.Vec.length !== dimensions) throw failure('api.failed', { reason: 'incompatible coordinate' })
   rights.require('node', 'write', nodeNameIn(registry.state, node))
-  registry.updateCoordinate({ node, coordinate: coordinateOf(place) })
-  return emptyReply
+  const isKept = keptCoordinateHeader.toLowerCase() in request.headers
+  registry.updateCoordinate({ node, coordinate: coordinateOf(place) }, { isKept })
+  const isStored = isKept && registry.state.coordinateOf(node) !== undefined
+  return isStored
+    ? { ...emptyReply, headers: { ...emptyReply.headers, [keptCoordinateHeader]: '1' } }
+    : emptyReply
 }

@@ -1,6 +1,7 @@
 /** Writes the network coordinates of nodes to the catalog: new ones soon, and later ones only if distances have changed. */
 import type { Clock } from '../../base/clock.ts'
 import { failure } from '../../base/failure.ts'
+import { keptCoordinateMs } from '../../ports/coordinate-reports.ts'
 import type { Command, StateReader } from '../../state/index.ts'
 import type { NodeCoordinate } from '../../state/records.ts'
 import { haveDistancesChanged } from './distance-changes.ts'
@@ -9,6 +10,15 @@ interface BatchParts {
   readonly clock: Clock
   readonly state: Pick<StateReader, 'coordinateOf' | 'node'>
   readonly write: (command: Command) => Promise<unknown>
+}
+
+/**
+ * Agents that have not moved are silent. Their last reports must stay in the comparisons, or a host that moves would
+ * be compared with nobody, and its coordinate would be written beside others from before the whole system drifted.
+ */
+interface Report {
+  readonly update: NodeCoordinate
+  readonly keptUntilMs: number
 }
 
 /** First coordinates of many nodes are combined into one log entry during this time. */
@@ -26,7 +36,8 @@ export class CoordinateBatches {
   readonly #parts: BatchParts
   /** The latest coordinates of nodes without one in the catalog, and of the others, by name in lower case. */
   readonly #first = new Map<string, NodeCoordinate>()
-  readonly #later = new Map<string, NodeCoordinate>()
+  readonly #later = new Map<string, Report>()
+  #isComparisonDue = false
   #compareMs = compareMsMin
   #cancelWrite = (): void => {}
   #cancelComparison = (): void => {}
@@ -36,23 +47,27 @@ export class CoordinateBatches {
   }
 
   /** Throws `link.busy` if too many nodes are waiting. */
-  note(update: NodeCoordinate): void {
+  note(update: NodeCoordinate, { isKept } = { isKept: false }): void {
     const { clock, state } = this.#parts
     const name = update.node.toLowerCase()
     if (state.coordinateOf(name)) {
-      if (this.#later.size === 0) this.#cancelComparison = clock.after(this.#compareMs, () => this.#compare())
-      this.#later.set(name, update)
+      if (!this.#isComparisonDue) this.#cancelComparison = clock.after(this.#compareMs, () => this.#compare())
+      this.#isComparisonDue = true
+      this.#later.set(name, { update, keptUntilMs: isKept ? clock.nowMs() + keptCoordinateMs : -Infinity })
       return
     }
     if (this.#first.size >= nodesMax)
       throw failure('link.busy', { reason: `${nodesMax} coordinates are waiting to be written` })
     if (this.#first.size === 0) this.#cancelWrite = clock.after(gatherMs, () => this.#writeFirst())
+    // A kept report would be from before the node was removed.
+    this.#later.delete(name)
     this.#first.set(name, update)
   }
 
   stop(): void {
     this.#cancelWrite()
     this.#cancelComparison()
+    this.#isComparisonDue = false
     this.#first.clear()
     this.#later.clear()
   }
@@ -66,12 +81,13 @@ export class CoordinateBatches {
   }
 
   #compare(): void {
-    const { state } = this.#parts
-    const places = [...this.#later.values()].flatMap((update) => {
-      const known = state.coordinateOf(update.node)
+    const { state, clock } = this.#parts
+    const places = [...this.#later].flatMap(([name, { update, keptUntilMs }]) => {
+      const known = state.coordinateOf(name)
+      if (!known || clock.nowMs() >= keptUntilMs) this.#later.delete(name)
       return known ? [{ known, now: update.coordinate, update }] : []
     })
-    this.#later.clear()
+    this.#isComparisonDue = false
     const isChanged = haveDistancesChanged(places)
     const nextMs = isChanged ? this.#compareMs * 2 : this.#compareMs / 2
     this.#compareMs = Math.min(compareMsMax, Math.max(compareMsMin, nextMs))
