@@ -1,3 +1,4 @@
+import { buffer } from 'node:stream/consumers'
 import { expect, test } from 'vitest'
 import { LinkLost } from '../../../src/agent/link/index.ts'
 import { failure } from '../../../src/base/failure.ts'
@@ -27,7 +28,7 @@ class Datacenter {
       for (;;) {
         const { stream } = await handle(streamRequest({ subjects: [] }))
         if (!stream) throw new Error('no server gives a stream')
-        await Array.fromAsync(stream).catch(() => {})
+        await buffer(stream).catch(() => {})
       }
     }
     for (const agent of this.agents) void follow(agent)

@@ -1,84 +1,18 @@
 import { EventEmitter, once } from 'node:events'
 import { Readable } from 'node:stream'
-import { Client, Server, ServerCredentials, credentials } from '@grpc/grpc-js'
-import { afterEach, expect, test } from 'vitest'
+import { Client, credentials } from '@grpc/grpc-js'
+import { expect, onTestFinished, test } from 'vitest'
 import { Cancellation } from '../../../src/base/cancellation.ts'
 import { silentLogger, type Logger } from '../../../src/base/logger.ts'
-import { AgentLink, LinkLost, LinkService } from '../../../src/agent/link/index.ts'
+import { LinkLost } from '../../../src/agent/link/index.ts'
 import { LinkConnection } from '../../../src/agent/link/connection.ts'
 import { linkLimits } from '../../../src/agent/link/limits.ts'
 import { linkService } from '../../../src/agent/link/service-definition.ts'
-import type { ApiHandler, ApiReply, ApiRequest } from '../../../src/ports/request.ts'
+import type { ApiReply, ApiRequest } from '../../../src/ports/request.ts'
 import type { Frames, Frames__Output } from '../../../src/gen/proconsul/agent/v1/Frames.ts'
 import { plainText } from '../../../src/rpc/credentials.ts'
-import { OutgoingStream, streamOptions } from '../../../src/rpc/outgoing-stream.ts'
-
-const host = '127.0.11.3'
-const ends: (() => void)[] = []
-afterEach(() => {
-  for (const end of ends.splice(0)) end()
-})
-
-interface Running {
-  readonly address: string
-  readonly service: LinkService
-  readonly kill: () => void
-}
-
-async function serve(handler: ApiHandler, limits = linkLimits, port = 0): Promise<Running> {
-  const server = new Server(streamOptions)
-  const service = new LinkService(handler, 'dc1', limits)
-  service.addTo(server)
-  const insecure = ServerCredentials.createInsecure()
-  const bound = await new Promise<number>((resolve, reject) => {
-    server.bindAsync(`${host}:${port}`, insecure, (error, at) => (error ? reject(error) : resolve(at)))
-  })
-  const kill = () => server.forceShutdown()
-  ends.push(kill)
-  return { address: `${host}:${bound}`, service, kill }
-}
-
-function newLink(limits = linkLimits, log = silentLogger): AgentLink {
-  const link = new AgentLink({ log, datacenter: 'dc1', credentials: plainText }, limits)
-  ends.push(() => link.close())
-  return link
-}
-
-function requestFor(path: string, more: Partial<ApiRequest> = {}): ApiRequest {
-  const nothing = { query: '', headers: {}, body: Buffer.alloc(0) }
-  return { method: 'GET', path, ...nothing, cancellation: new Cancellation(), ...more }
-}
-
-/** As callers do: what was never sent is sent again. A busy machine may be slow to connect. */
-async function ask(link: AgentLink, address: string, request: ApiRequest): Promise<ApiReply> {
-  for (;;) {
-    try {
-      return await link.request(address, request)
-    } catch (error) {
-      if (!(error instanceof LinkLost && error.unsent)) throw error
-    }
-  }
-}
-
-function reply(body: string | Buffer, more: Partial<ApiReply> = {}): ApiReply {
-  return { status: 200, headers: {}, body: Buffer.from(body), ...more }
-}
-
-/** A handler that tells when a request came, and answers when told to. */
-function patient() {
-  const arrivals: { request: ApiRequest; answer: (reply: ApiReply) => void }[] = []
-  let arrived = () => {}
-  const handler: ApiHandler = (request) =>
-    new Promise((answer) => {
-      arrivals.push({ request, answer })
-      arrived()
-    })
-  const next = async () => {
-    while (arrivals.length === 0) await new Promise<void>((resolve) => (arrived = resolve))
-    return arrivals.shift() as (typeof arrivals)[number]
-  }
-  return { handler, next }
-}
+import { OutgoingStream } from '../../../src/rpc/outgoing-stream.ts'
+import { ask, newLink, patient, reply, requestFor, serve } from './link-world.ts'
 
 test('a request and its reply travel whole', async () => {
   let seen: ApiRequest | undefined
@@ -191,7 +125,7 @@ test('a connection was used as long as a request waited on it', async () => {
     { address, datacenter: 'dc1' },
     { id: 1, credentials: plainText, limits: linkLimits, onEnd: () => {} },
   )
-  ends.push(() => connection.close())
+  onTestFinished(() => connection.close())
   const waiting = connection.request(requestFor('/'))
   const looks = [connection.endIdlePeriod(), connection.endIdlePeriod()]
   const { answer } = await next()
@@ -325,7 +259,7 @@ test('requests that are never finished keep out long bodies, not short ones, and
       onEnd: () => {},
     },
   )
-  ends.push(() => faulty.close())
+  onTestFinished(() => faulty.close())
   await once(answers, 'open')
   const request = { method: 'PUT', path: '/' }
   const body = Buffer.alloc(60_000)
@@ -477,69 +411,4 @@ test('the end of an idle stream is reported, unless it was closed locally', asyn
   kill()
   await promise
   expect(lost).toEqual([address])
-})
-
-test('a server with new certificates asks for a new connection, and pending requests stay on the old one', async () => {
-  const { handler, next } = patient()
-  const { address, service } = await serve(async (request) =>
-    request.path === '/wait' ? handler(request) : reply(''),
-  )
-  const link = newLink()
-  await ask(link, address, requestFor('/'))
-  const [first, waiting] = [link.connectionId(address), link.request(address, requestFor('/wait'))]
-  await link.reconnectIfAsked(address)
-  expect(link.connectionId(address)).toBe(first)
-
-  service.askToReconnect()
-  await ask(link, address, requestFor('/'))
-  await link.reconnectIfAsked(address)
-  const second = link.connectionId(address)
-  expect(second).not.toBe(first)
-  ;(await next()).answer(reply('late'))
-  expect((await waiting).body.toString()).toBe('late')
-  await ask(link, address, requestFor('/'))
-  await link.reconnectIfAsked(address)
-  expect(link.connectionId(address)).toBe(second)
-})
-
-test('the old connection stays in use while no new one opens', async () => {
-  const { address, service } = await serve(async () => reply('ok'))
-  const tls = { channel: credentials.createSsl(), options: { 'grpc.ssl_target_name_override': 'server' } }
-  let isRefused = false
-  const to: typeof plainText.to = (target) => (isRefused ? tls : plainText.to(target))
-  const link = new AgentLink({ log: silentLogger, datacenter: 'dc1', credentials: { to } })
-  ends.push(() => link.close())
-  await ask(link, address, requestFor('/'))
-  const first = link.connectionId(address)
-  service.askToReconnect()
-  await ask(link, address, requestFor('/'))
-  isRefused = true
-  await link.reconnectIfAsked(address)
-  expect((await link.request(address, requestFor('/'))).status).toBe(200)
-  expect(link.connectionId(address)).toBe(first)
-  isRefused = false
-  await link.reconnectIfAsked(address)
-  expect(link.connectionId(address)).not.toBe(first)
-})
-
-test('chunks on the short path keep their order, and respect the window', async () => {
-  const waiting = Promise.withResolvers<void>()
-  const resumed = Promise.withResolvers<void>()
-  async function* source() {
-    yield Buffer.from('first ')
-    waiting.resolve()
-    await resumed.promise
-    yield Buffer.from(' last')
-  }
-  let sendNow = (_: Buffer) => true
-  const { address } = await serve(async () =>
-    reply('', { stream: source(), onShortPath: (send) => (sendNow = send) }),
-  )
-  const { stream } = await ask(newLink(), address, requestFor('/'))
-  expect(sendNow(Buffer.from('before the grant'))).toBe(false)
-  const chunks = Array.fromAsync(stream!)
-  await waiting.promise
-  expect([sendNow(Buffer.from('short')), sendNow(Buffer.alloc(5_000_000))]).toEqual([true, false])
-  resumed.resolve()
-  expect(Buffer.concat(await chunks).toString()).toBe('first short last')
 })
