@@ -3,7 +3,7 @@ import { systemClock as clock } from '../src/agent/system-clock.ts'
 import type { Random } from '../src/base/random.ts'
 import { Entry, type Contact } from '../src/features/cache/client/entry.ts'
 import { Stream, type StreamOwner } from '../src/features/cache/client/stream.ts'
-import type { Change, Head, Subject } from '../src/features/cache/protocol.ts'
+import { confirmMsMax, type Change, type Head, type Subject } from '../src/features/cache/protocol.ts'
 import type { ApiHandler } from '../src/ports/request.ts'
 import type { SimulatedLink } from './simulated-link.ts'
 
@@ -69,7 +69,10 @@ export class SimulatedHost implements StreamOwner {
   constructor(subjects: readonly Subject[], link: SimulatedLink, random: Random, secret = '') {
     this.secret = secret
     this.#link = link
-    this.#stream = new Stream({ ask: withoutEdits(link.ask), clock, random }, this)
+    this.#stream = new Stream(
+      { ask: withoutEdits(link.ask), clock, random, offer: { ms: confirmMsMax } },
+      this,
+    )
     this.#entries = new Map(subjects.map((subject) => [subject, new TimedEntry(subject, clock.nowMs())]))
     for (const entry of this.#entries.values()) this.#stream.entries.add(entry)
   }
