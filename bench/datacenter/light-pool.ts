@@ -33,6 +33,7 @@ const originPayload = encodeCoordinate(origin)
 class SharedGossip {
   /** The latest pool of each host, by its number. */
   readonly pools: (LightPool | undefined)[] = []
+  readonly poolsByName = new Map<string, LightPool>()
   reals: readonly PoolMember[] = []
   /** Hosts stay in it as alive when they stop. Only its length matters to the others. */
   members: PoolMember[] = []
@@ -42,6 +43,7 @@ class SharedGossip {
   add(number: number, pool: LightPool): void {
     if (!this.pools[number]) this.members.push(pool.self())
     this.pools[number] = pool
+    this.poolsByName.set(pool.self().name, pool)
   }
 
   join(number: number, host: string, knowsPool: boolean): Promise<boolean> {
@@ -144,6 +146,10 @@ class LightPool {
 
   coordinate(): Coordinate {
     return this.#coordinates.own
+  }
+
+  coordinateOf(name: string): Coordinate | undefined {
+    return gossip.poolsByName.get(name)?.coordinate()
   }
 
   async stop(): Promise<void> {
