@@ -3,14 +3,14 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect } from 'vitest'
-import { buildBundles } from './host/bundle.ts'
-import { lastRelease, type Bundles, type SourceEdit } from './host/world.ts'
+import { buildBundles, type Edits } from './host/bundle.ts'
+import { lastRelease, type Bundles } from './host/world.ts'
 import { Search } from './search/search.ts'
 import { commandFor, storyOf } from './search/story.ts'
 import { Worker } from './search/workers.ts'
 
 export interface Fixture {
-  build(edit?: SourceEdit): Promise<Bundles>
+  build(edit?: Edits): Promise<Bundles>
   newWorker(): Worker
 }
 

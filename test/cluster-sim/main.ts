@@ -3,7 +3,8 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { availableParallelism, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
-import { testNamespace } from '../support/test-namespace.ts'
+import { testBusyServers, testNamespace } from '../support/test-namespace.ts'
+import { busyServers } from './busy-servers.ts'
 import { buildBundles } from './host/bundle.ts'
 import { lastRelease } from './host/world.ts'
 import { mutations } from './mutations.ts'
@@ -44,7 +45,8 @@ Both:
   --mutation=NAME  plant a bug of test/cluster-sim/mutations.ts
 
 With TEST_NAMESPACE=dev in the environment, all agents have that default_namespace.
-With TEST_PEERING=1, the cluster of each seed is peered with another one, and with a namespace.`
+With TEST_PEERING=1, the cluster of each seed is peered with another one, and with a namespace.
+With TEST_BUSY_SERVERS=1, servers confirm idle caches as rarely as they do for thousands of hosts.`
 
 const [text, flag] = [{ type: 'string' }, { type: 'boolean', default: false }] as const
 const options = {
@@ -169,9 +171,10 @@ process.on('exit', () => {
 for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => process.exit(130))
 
 const needsOldRelease = values.compare || replayed?.settings.oldRelease !== 'none'
+const hasBusyServers = replayed?.settings.hasBusyServers ?? testBusyServers
 const bundles = await buildBundles(folder, {
   releases: needsOldRelease ? ['current', lastRelease] : ['current'],
-  ...(edit && { edit }),
+  edit: [...(hasBusyServers ? [busyServers] : []), ...(edit ? [edit] : [])],
 })
 try {
   process.exit((await (values.compare ? compare() : replayed ? replay(replayed) : search())) ? 0 : 1)

@@ -113,8 +113,8 @@ export const mutations: Readonly<Record<string, Mutation>> = {
   },
   'download-is-no-sign-of-life': {
     file: 'src/agent/link/connection.ts',
-    find: 'onData: () => this.arrivals++,',
-    replace: '',
+    find: 'this.arrivals++\n        this.#keepalive.noteData()',
+    replace: 'this.#keepalive.noteData()',
     effect:
       'An agent behind a slow link takes its server for silent during a large read, and asks the others too.',
   },
@@ -319,5 +319,56 @@ export const mutations: Readonly<Record<string, Mutation>> = {
     find: `if (outcome.lastedMs > 0) failures.clear()`,
     replace: `if (outcome.lastedMs > 0) return`,
     effect: 'A peering stays down after its stream has broken, until the dialer gets another leader.',
+  },
+  'interval-not-announced': {
+    file: 'src/features/cache/server/host-stream.ts',
+    find: `wantedMs > confirmMs ? wantedMs : undefined`,
+    replace: `undefined`,
+    effect:
+      'A busy server confirms less often than its agents expect, so they take a small delay for a lost stream.',
+  },
+  'interval-without-offer': {
+    file: 'src/features/cache/server/host-stream.ts',
+    find: `epoch: string, offerMs = confirmMs)`,
+    replace: `epoch: string, offerMs = 2_800)`,
+    effect:
+      'A busy server lengthens the interval for agents of the last release, and for those with strict readers.',
+  },
+  'token-waits-for-interval': {
+    file: 'src/features/cache/server/host-stream.ts',
+    find: `if (!this.#hasSameRightsNow()) this.wake()`,
+    replace: ``,
+    effect: 'On a busy server, a deleted token keeps reading from caches until the next confirmation.',
+  },
+  'change-waits-for-interval': {
+    file: 'src/features/cache/server/host-stream.ts',
+    find: `if (error === undefined) this.wake()`,
+    replace: `if (error === undefined) this.#promisedMs > confirmMs || this.wake()`,
+    effect: 'On a busy server, a change reaches caches only with the next confirmation.',
+  },
+  'offer-ignores-readers': {
+    file: 'src/features/cache/client/reads.ts',
+    find: `this.#parts.offer.noteLimit(Math.min(scope.maxStaleMs, scope.maxAgeMs))`,
+    replace: ``,
+    effect: 'Readers with a tight limit miss the cache, and add to the load of a busy server.',
+  },
+  'silent-server-trusted-too-long': {
+    file: 'src/features/cache/client/view.ts',
+    find: `contact.intervalMs + overdueMsMax`,
+    replace: `3 * contact.intervalMs`,
+    effect:
+      'Under a long interval, a cache calls its entries current for over eight seconds after its server froze.',
+  },
+  'age-hides-interval': {
+    file: 'src/features/cache/client/stream.ts',
+    find: `currentAtMs: sentAtMs - lastContactMs,`,
+    replace: `currentAtMs: sentAtMs - lastContactMs + intervalMs - confirmMs,`,
+    effect: 'Under a long interval, answers claim to be younger than they are.',
+  },
+  'timed-out-query-ends-old': {
+    file: 'src/features/cache/client/reads.ts',
+    find: `(entry.contact as Contact).intervalMs > confirmMs`,
+    replace: `false`,
+    effect: 'Under a long interval, consul-template repeats a quarter of its queries at the leader.',
   },
 }

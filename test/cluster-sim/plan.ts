@@ -1,6 +1,6 @@
 /** What a seed decides before its run: the settings, a few kinds of operations, and the steps. */
 import { Dice } from '../model/run/dice.ts'
-import { testNamespace, testPeering } from '../support/test-namespace.ts'
+import { testBusyServers, testNamespace, testPeering } from '../support/test-namespace.ts'
 import { operations, type OperationName, type Parameters } from './operations/operations.ts'
 import { releaseOperations } from './operations/releases.ts'
 import { slowLinkOperations } from './operations/slow-link.ts'
@@ -57,8 +57,15 @@ export function planOf(seed: number, receipts?: number): Plan {
     { seed, settings, steps: steps.toSorted((a, b) => a.atMs - b.atMs) },
     testNamespace,
   )
-  return testPeering ? withPeers(plan) : plan
+  const peered = testPeering ? withPeers(plan) : plan
+  return testBusyServers ? withBusyServers(peered) : peered
 }
+
+/** Each change brings a confirmation, so frequent writes would hide the interval. */
+export const withBusyServers = (plan: Plan): Plan => ({
+  ...plan,
+  settings: { ...plan.settings, hasBusyServers: true, writeEveryMs: 20_000 },
+})
 
 /**
  * The format levels that a plan may hold are too low for peering. And the exported services change so often

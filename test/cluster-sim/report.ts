@@ -41,6 +41,8 @@ export interface Report {
   readonly story: readonly Line[]
   readonly actions: readonly Action[]
   readonly answers: number
+  /** The announced intervals that a cache has really had to wait out. Only with `hasBusyServers`. */
+  readonly intervalsMs: readonly number[]
   readonly judgements: Judgements
   /** Complete only for a scored run. */
   readonly scores: Scores

@@ -15,6 +15,7 @@ import { keepScores } from './scores/keeper.ts'
 import { noScores } from './scores/scores.ts'
 import { Failure } from './search/failure.ts'
 import type { Settings } from './settings.ts'
+import { Confirmations } from './truth/confirmations.ts'
 import { differenceIn } from './truth/convergence.ts'
 import { Disruptions } from './truth/disruptions.ts'
 import { noJudgements } from './truth/judgements.ts'
@@ -25,6 +26,7 @@ import { watchConditions } from './users/conditions.ts'
 import { Creations } from './users/creations.ts'
 import { Database } from './users/database/database.ts'
 import { callDuringFailover } from './users/failover.ts'
+import { watchIntervals } from './users/intervals.ts'
 import { Keys } from './users/keys.ts'
 import { handoverMs, Lock } from './users/locks.ts'
 import { Peers } from './users/peers.ts'
@@ -57,6 +59,7 @@ export class Run {
   readonly tokens = new Tokens(this)
   readonly backups = new Backups(this)
   readonly lock = new Lock()
+  readonly confirmations = new Confirmations()
   readonly creations = new Creations(this)
   readonly removals = new Removals(this)
   readonly database = new Database(this)
@@ -114,6 +117,7 @@ export class Run {
       story: this.#story,
       actions: this.#actions,
       answers: this.answers,
+      intervalsMs: this.confirmations.intervalsMs(),
       judgements: this.judgements,
       scores: this.scores,
       log,
@@ -239,6 +243,7 @@ export class Run {
     this.cluster.expectsFounding = false
     watchConditions(this)
     watchClocks(this)
+    if (this.settings.hasBusyServers) watchIntervals(this)
     this.store.start()
     if (this.settings.isPeered) this.peers.start()
     if (this.#isScored) keepScores(this)

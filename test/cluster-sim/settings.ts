@@ -52,6 +52,8 @@ export interface Settings {
   readonly namespace: string | undefined
   /** The cluster is peered with an independent one, and with a namespace. No seed draws it. */
   readonly isPeered: boolean
+  /** One host is too many for a server to confirm every second. No seed draws it, and it needs the bundle of `busy-servers.ts`. */
+  readonly hasBusyServers: boolean
 }
 
 /** The shrinker moves towards these, and a story names only the others. */
@@ -86,6 +88,7 @@ export const plainSettings: Settings = {
   expectsNoMessage: false,
   namespace: undefined,
   isPeered: false,
+  hasBusyServers: false,
 }
 
 export function drawSettings(dice: Dice): Settings {

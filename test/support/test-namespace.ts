@@ -4,9 +4,14 @@ export const testNamespace = process.env['TEST_NAMESPACE'] || undefined
 /** `TEST_PEERING=1` gives the cluster of each simulated run two peers. */
 export const testPeering = Boolean(process.env['TEST_PEERING'])
 
+/** `TEST_BUSY_SERVERS=1` makes simulated servers lengthen the interval of their confirmations. */
+export const testBusyServers = Boolean(process.env['TEST_BUSY_SERVERS'])
+
 /** For a command that repeats a run. */
 export const environmentPrefix =
-  (testNamespace ? `TEST_NAMESPACE=${testNamespace} ` : '') + (testPeering ? 'TEST_PEERING=1 ' : '')
+  (testNamespace ? `TEST_NAMESPACE=${testNamespace} ` : '') +
+  (testPeering ? 'TEST_PEERING=1 ' : '') +
+  (testBusyServers ? 'TEST_BUSY_SERVERS=1 ' : '')
 
 /** The rules of a policy, for that namespace alone. Undefined means `default`. */
 export const rulesIn = (namespace: string | undefined, rules: string): string =>

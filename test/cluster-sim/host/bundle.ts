@@ -28,10 +28,12 @@ const substitutes: Readonly<Record<string, string>> = {
   'src/features/peering/transport/grpc.ts': 'simulated:peering-transport',
 }
 
+export type Edits = SourceEdit | readonly SourceEdit[]
+
 /** `edit` and `sources` apply to the current release. */
 export async function buildBundles(
   folder: string,
-  { releases, edit, sources }: { releases: readonly Release[]; edit?: SourceEdit; sources?: string },
+  { releases, edit, sources }: { releases: readonly Release[]; edit?: Edits; sources?: string },
 ): Promise<Bundles> {
   mkdirSync(folder, { recursive: true })
   const bundles: Partial<Record<Release, string>> = {}
@@ -48,8 +50,8 @@ export async function buildBundles(
   return bundles
 }
 
-async function bundle(root: string, edit: SourceEdit | undefined): Promise<string> {
-  const plugins = [...(edit ? [editing(root, edit)] : []), resolving(root)]
+async function bundle(root: string, edit: Edits | undefined): Promise<string> {
+  const plugins = [...[edit ?? []].flat().map((each) => editing(root, each)), resolving(root)]
   const build = await rolldown({ input: entry, cwd: root, platform: 'node', plugins, logLevel: 'silent' })
   try {
     const { output } = await build.generate({

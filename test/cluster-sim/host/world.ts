@@ -114,11 +114,15 @@ export interface Simulation {
 
 export type TraceKind = 'tcp' | 'udp' | 'disk' | 'log'
 
+export type Connection = Readonly<Record<'from' | 'to', { readonly host: string; readonly port: number }>>
+
 export interface TraceEntry {
   readonly atMs: number
   readonly process: string | undefined
   readonly kind: TraceKind
   readonly data: string | Uint8Array
+  /** Only for `tcp`. */
+  readonly connection: Connection | undefined
   /** Of the run so far. */
   readonly hash: number
 }

@@ -1,6 +1,6 @@
 /** Runs one plan in this process. */
 import { simulate } from '../host/simulate.ts'
-import type { Bundles } from '../host/world.ts'
+import type { Bundles, TraceEntry } from '../host/world.ts'
 import type { Plan } from '../plan.ts'
 import type { Report } from '../report.ts'
 import { Run, type RunOptions } from '../run.ts'
@@ -19,7 +19,9 @@ export interface Outcome extends Report {
 /** Throws if the simulator itself fails. */
 export async function attempt({ plan, bundles, ...options }: Attempt): Promise<Outcome> {
   let run: Run | undefined
-  const { outcome, hash, simulatedMs } = await simulate({ seed: plan.seed, bundles }, (world) => {
+  const onTrace = (entry: TraceEntry): void => run?.confirmations.note(entry)
+  const simulation = { seed: plan.seed, bundles, ...(plan.settings.hasBusyServers && { onTrace }) }
+  const { outcome, hash, simulatedMs } = await simulate(simulation, (world) => {
     run = new Run(world, plan, options)
     return run.live()
   })

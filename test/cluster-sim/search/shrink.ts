@@ -42,6 +42,8 @@ export async function shrink(
   for (let size = best.keep.length >> 1; size >= 1; size >>= 1)
     for (let end = best.keep.length; end > 0; end -= size)
       await adopt({ keep: best.keep.toSpliced(Math.max(0, end - size), Math.min(size, end)) })
-  for (const name of unusualSettings(settings)) await adopt({ plain: [...best.plain, name] })
+  // Busy servers come with the bundle, which stays the same.
+  for (const name of unusualSettings(settings))
+    if (name !== 'hasBusyServers') await adopt({ plain: [...best.plain, name] })
   return best
 }

@@ -8,6 +8,8 @@ export const promises = {
   linearizable:
     'One order of all calls explains the results of keys, transactions and locks, and keeps each lock delay.',
   fresh: 'An answer is as fresh as it claims, and as the manual promises.',
+  confirmed:
+    'A server confirms an idle cache within the interval that it has announced, and that the agent has offered.',
   monotonic: 'The cache of a client agent never goes back to an older state.',
   wakes: 'A blocking query ends when its answer is outdated.',
   listed: 'A registered instance is never reported as absent.',

@@ -1,6 +1,6 @@
 /** The programs on a host that read over HTTP and DNS. Each answer is judged when it arrives, and a blocking query also while it waits. */
 import { Dice } from '../../model/run/dice.ts'
-import { modes, type Mode } from '../../model/spec/answers.ts'
+import { hasTightLimit, modes, type Mode } from '../../model/spec/answers.ts'
 import { lookUp } from '../cluster/dns.ts'
 import type { Host } from '../cluster/host.ts'
 import { describeReply, jsonOf, type Reply } from '../cluster/http.ts'
@@ -22,6 +22,9 @@ const failoverMs = 2 * propagationMs
 const moveMs = 40_000
 
 const watchersPerHost = 4
+
+const lenientModes = modes.filter((mode) => !hasTightLimit(mode.query + mode.cacheControl))
+const strictFromMs = 90_000
 
 interface CachedAnswer {
   readonly index: number
@@ -73,8 +76,15 @@ class Readers {
       if (this.#isAllCalm(failoverMs)) this.#allSyncedMs = run.world.nowMs - failoverMs
       if (host.runningSinceMs === Infinity) return
       if (dice.chance(0.5)) void this.#resolve(dice.pick(overDns))
-      else void this.#read(dice.pick(overHttp), dice.pick(modes), '')
+      else void this.#read(dice.pick(overHttp), dice.pick(this.#modes()), '')
     })
+  }
+
+  /** One reader with a tight limit keeps its agent from offering a longer interval. So they appear late, and only on `a`. */
+  #modes(): readonly Mode[] {
+    const { settings, world } = this.#run
+    const isStrict = !settings.hasBusyServers || (this.#host.name === 'a' && world.nowMs > strictFromMs)
+    return isStrict ? modes : lenientModes
   }
 
   async #resolve(question: Question): Promise<void> {

@@ -24,6 +24,8 @@ export interface Step extends AnyStep<Operation> {
 export interface Plan extends AnyPlan<Step> {
   /** `protect-window`. The short one ends during a run, and the long one never. */
   readonly window: '1s' | '1h'
+  /** Servers lengthen the interval of confirmations, so the run leaves time and room for that. No seed draws it. */
+  readonly hasBusyServers?: boolean
 }
 
 const stepsPerRun = 70

@@ -3,6 +3,7 @@ import { setMaxListeners } from 'node:events'
 import { setTimeout as pause } from 'node:timers/promises'
 import { WrongAnswer, type Read, type Reader } from './readers/reader.ts'
 import { chooseReaders, registryReaders } from './readers/readers.ts'
+import { hasTightLimit } from '../spec/answers.ts'
 import { apply, isLoss, isUpheaval, type Operation } from '../spec/operations.ts'
 import { emptyWorld, find, owners, services, type World } from '../spec/world.ts'
 import { Backends } from './backends.ts'
@@ -57,6 +58,9 @@ export class Run {
   readonly #registry: readonly Reader[]
   /** A reader leaves after its first difference, and the run goes on with the others. */
   readonly #readers: Set<Reader>
+  /** Their limits would keep agents from offering a longer interval, so they begin after most of the steps. */
+  readonly #late: Reader[]
+  readonly #end: AbortSignal
   readonly #reads: Map<Reader, Read>
   readonly #differences: Difference[] = []
   #steps = 0
@@ -67,11 +71,12 @@ export class Run {
     const { plan, names, readerStride = 1 } = (this.#parts = parts)
     this.#protection = new ProtectionWatch(names, plan)
     this.#registry = registryReaders(names)
-    this.#readers = new Set(
-      chooseReaders(names, new Dice(plan.seed)).filter(
-        ({ name }, at) => (at + plan.seed) % readerStride === 0 && name === (plan.reader ?? name),
-      ),
+    const chosen = chooseReaders(names, new Dice(plan.seed)).filter(
+      ({ name }, at) => (at + plan.seed) % readerStride === 0 && name === (plan.reader ?? name),
     )
+    this.#end = end
+    this.#late = chosen.filter(({ name }) => plan.hasBusyServers && hasTightLimit(name))
+    this.#readers = new Set(chosen.filter((reader) => !this.#late.includes(reader)))
     this.#reads = new Map([...this.#registry, ...this.#readers].map((reader) => [reader, reader.start(end)]))
   }
 
@@ -101,8 +106,21 @@ export class Run {
 
   /** False if the servers differ from the model: after that, no reader can be judged. */
   async #takeAll(steps: readonly Step[]): Promise<boolean> {
-    for (const step of steps) if (!(await this.prepareFor(step)) || !(await this.take(step))) return false
+    for (const step of steps) {
+      if (this.#parts.plan.hasBusyServers) await this.#leaveTimeForInterval()
+      if (!(await this.prepareFor(step)) || !(await this.take(step))) return false
+    }
     return this.quiet()
+  }
+
+  /** Each change brings a confirmation, so only a pause lets the next step meet old entries. */
+  async #leaveTimeForInterval(): Promise<void> {
+    if (this.#steps % 3 === 0) await pause(3_000 + 300 * (this.#steps % 10))
+    if (this.#steps < 0.7 * this.#parts.plan.steps.length) return
+    for (const reader of this.#late.splice(0)) {
+      this.#readers.add(reader)
+      this.#reads.set(reader, reader.start(this.#end))
+    }
   }
 
   /** What a cache must have in an outage is only certain if it was current before. */

@@ -12,16 +12,16 @@ export class SimulatedMachines implements Machines {
   readonly program = undefined
   readonly folder = '/var/lib/model'
   readonly #byAddress = new Map<string, Machine>()
-  readonly #release: Release
+  readonly #releaseOf: (name: string) => Release
 
-  constructor(world: World, release: Release) {
-    this.#release = release
+  constructor(world: World, releaseOf: (name: string) => Release) {
+    this.#releaseOf = releaseOf
     for (let number = 1; number <= machinesInNet; number++)
       this.#byAddress.set(`${this.net}.${number}`, world.addMachine(`${this.net}.${number}`))
   }
 
   agent(host: string, name: string, flags: readonly string[]): Agent {
-    return new SimulatedAgent(this.#byAddress.get(host) as Machine, name, flags, this.#release)
+    return new SimulatedAgent(this.#byAddress.get(host) as Machine, name, flags, this.#releaseOf(name))
   }
 
   writeFile(path: string, text: string): void {

@@ -114,6 +114,9 @@ export interface Mode {
   readonly outlastsServers?: boolean
 }
 
+/** Whether this text names a mode whose limit keeps an agent from offering a longer interval of confirmations. */
+export const hasTightLimit = (text: string): boolean => /max_stale|max-age/.test(text)
+
 /** "Staleness limits" in docs/reference/http-api.md, and "Maximum age" in docs/reference/without-servers.md. */
 export const modes: readonly Mode[] = [
   { query: '', ageMaxMs: 0 },

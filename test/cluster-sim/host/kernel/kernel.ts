@@ -1,7 +1,7 @@
 /** Virtual time and the event loop. An event runs in one process, and so do all ticks and promises that it causes. */
 import { crc32 } from 'node:zlib'
 import { BusyLoop, NotSimulated } from '../errors.ts'
-import type { Result, Simulation, TraceKind } from '../world.ts'
+import type { Connection, Result, Simulation, TraceKind } from '../world.ts'
 import { EventQueue, type Event } from './event-queue.ts'
 import type { Process } from './process.ts'
 import { Random } from './random.ts'
@@ -107,13 +107,14 @@ export class Kernel {
   }
 
   /** Adds to the hash of the run. */
-  trace(kind: TraceKind, data: string | Uint8Array): void {
+  trace(kind: TraceKind, data: string | Uint8Array, connection?: Connection): void {
     if (data.length > 0) this.#hash = crc32(data, this.#hash)
     this.#simulation.onTrace?.({
       atMs: this.nowMs,
       process: this.current?.name,
       kind,
       data,
+      connection,
       hash: this.#hash,
     })
   }

@@ -213,7 +213,7 @@ export class Endpoint implements Handle {
     if (this.isClosed) return this.#enqueue('reset')
     kernel().enter(this.owner, () => {
       if (this.isClosed) return
-      kernel().trace('tcp', content)
+      kernel().trace('tcp', content, { from: this.remote, to: this.local })
       this.usedMs = kernel().nowMs
       this.bytesRead += content.length
       this.receiver.onData(content)
