@@ -2,8 +2,8 @@
 import type { TraceEntry } from '../host/world.ts'
 
 export const usualIntervalMs = 1_000
-/** For the network, and for a stream that joins the message of another. */
-const jitterMs = 50
+/** After a change between two ticks, a server's next confirmation is up to 50 ms late. The rest is for the network. */
+const jitterMs = 100
 
 /** The time between two confirmations on one connection. */
 export interface Gap {
