@@ -108,9 +108,11 @@ export interface Confirmation {
   readonly lastContactMs: number
   /**
    * The interval that the server would like from now on. Absent while that is `confirmMs`. The next confirmation
-   * follows within `agreedIntervalMs`.
+   * follows within `agreedIntervalMs`, and a tenth of a second at most.
    */
   readonly intervalMs?: number | undefined
+  /** After a longer interval was agreed: the time since the last confirmation was sent. It reveals a delay on the way. */
+  readonly quietMs?: number | undefined
 }
 
 /** Both sides calculate this from what the other has sent, and so may get any value. */

@@ -165,6 +165,19 @@ test('a confirmation that has waited in a buffer does not make the entry look fr
   expect(ageOf(await host.get(web))).toBeGreaterThanOrEqual(1_300)
 })
 
+test('nor does a change that was delayed for less than the interval', async () => {
+  const { host, untilConfirmed } = await busyServer()
+  await untilConfirmed()
+  const buffer = Promise.withResolvers<void>()
+  host.buffered = buffer.promise
+  host.reached.register('web', 'n2')
+  await host.pass(2_500)
+  buffer.resolve()
+  await host.pass(0)
+  const answer = await host.get(web)
+  expect([nodesIn(answer), ageOf(answer)]).toEqual([['n1', 'n2'], 2_500])
+})
+
 describe.each([
   ['max_stale', `${web}&max_stale=2s`, {}],
   ['max-age', '/v1/health/service/web?cached', { 'cache-control': 'max-age=2' }],

@@ -247,6 +247,10 @@ export class Stream {
     attempt.wantedMs = confirmation.intervalMs
     const intervalMs = agreedIntervalMs(attempt.wantedMs, attempt.offerMs)
     const heardAtMs = this.#parts.clock.nowMs()
+    // Under a long interval, a change that was delayed for seconds still arrives before a confirmation is overdue.
+    const fromMs = attempt.contact?.heardAtMs ?? heardAtMs
+    if (heardAtMs - fromMs - (confirmation.quietMs ?? Infinity) > 2 * confirmMs)
+      attempt.silence = { fromMs, untilMs: heardAtMs }
     const { silence } = attempt
     const sentAtMs = silence && heardAtMs - silence.untilMs < backlogMs ? silence.fromMs : heardAtMs
     const latest = { heardAtMs, currentAtMs: sentAtMs - lastContactMs, knownLeader, position, intervalMs }

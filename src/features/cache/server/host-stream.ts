@@ -204,10 +204,12 @@ export class HostStream {
   #confirmation(position: number, contact = this.#parts.context.registry.contact()): Buffer {
     const { context, hosts } = this.#parts
     const { intervalMs: wantedMs } = hosts
+    const quietMs =
+      this.#promisedMs > confirmMs ? Math.round(context.clock.nowMs() - this.#sentAtMs) : undefined
     this.#promisedMs = agreedIntervalMs(wantedMs, this.offerMs)
     const intervalMs = wantedMs > confirmMs ? wantedMs : undefined
     return encodeMessage({
-      confirm: { applied: context.registry.state.applied, position, ...contact, intervalMs },
+      confirm: { applied: context.registry.state.applied, position, ...contact, intervalMs, quietMs },
     })
   }
 
