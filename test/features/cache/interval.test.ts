@@ -165,7 +165,18 @@ test('a confirmation that has waited in a buffer does not make the entry look fr
   expect(ageOf(await host.get(web))).toBeGreaterThanOrEqual(1_300)
 })
 
-test('nor does a change that was delayed for less than the interval', async () => {
+test('with few hosts, a delay of two seconds still counts', async () => {
+  const { host, untilConfirmed } = await busyServer({}, { others: 0 })
+  await untilConfirmed()
+  const buffer = Promise.withResolvers<void>()
+  host.buffered = buffer.promise
+  await host.pass(2_500)
+  buffer.resolve()
+  await host.pass(0)
+  expect(ageOf(await host.get(web))).toBeGreaterThanOrEqual(1_500)
+})
+
+test('a change that was delayed for less than the interval does not look fresh either', async () => {
   const { host, untilConfirmed } = await busyServer()
   await untilConfirmed()
   const buffer = Promise.withResolvers<void>()

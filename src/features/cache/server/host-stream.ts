@@ -83,9 +83,9 @@ export class HostStream {
     await Promise.all(this.#followed.flatMap(({ subscription }) => subscription.ready ?? []))
   }
 
-  /** `intervalMs`: what the server would like now. It may be shorter than the promise, but never applies beyond it. */
-  tick(nowMs: number, intervalMs: number): void {
-    if (nowMs - this.#sentAtMs >= quietMsFor(Math.min(intervalMs, this.#promisedMs))) return this.wake()
+  /** `wantedMs`: the interval that the server would like now. It may be shorter than the promise, but never applies beyond it. */
+  tick(nowMs: number, wantedMs: number): void {
+    if (nowMs - this.#sentAtMs >= quietMsFor(Math.min(wantedMs, this.#promisedMs))) return this.wake()
     // A revoked token must not wait for a longer interval.
     if (!this.#resume || nowMs - Math.max(this.#sentAtMs, this.#checkedAtMs) < quietMsFor(confirmMs)) return
     this.#checkedAtMs = nowMs
@@ -141,15 +141,26 @@ export class HostStream {
     return streams
   }
 
-  /** A lone confirmation leaves the reader waiting, which saves the promises of all layers between here and the link. */
   #sendBatch(): void {
+    if (!this.#confirmOnShortPath()) this.#resumeNow()
+  }
+
+  /** A lone confirmation leaves the reader waiting, which saves the promises of all layers between here and the link. */
+  #confirmOnShortPath(): boolean {
     const { context, feeds, pacer, sentBytes } = this.#parts
-    const isLone = this.#resume && !this.#isEnded && this.#changed.size === 0
-    const line = isLone && this.sendNow && this.#hasSameRightsNow() && this.#confirmation(feeds.position)
-    if (!line || !this.sendNow?.(line)) return this.#resumeNow()
+    const isLone = this.#resume !== undefined && !this.#isEnded && this.#changed.size === 0
+    if (!isLone || !this.sendNow || !this.#hasSameRightsNow()) return false
+    const { line, promisedMs } = this.#confirmation(feeds.position)
+    if (!this.sendNow(line)) return false
     pacer.remove(context.registry.namespace, this.#send)
     sentBytes.add(line.length)
-    this.#sentAtMs = context.clock.nowMs()
+    this.#noteSent(promisedMs)
+    return true
+  }
+
+  #noteSent(promisedMs: number): void {
+    this.#promisedMs = promisedMs
+    this.#sentAtMs = this.#parts.context.clock.nowMs()
   }
 
   #resumeNow(): void {
@@ -200,17 +211,17 @@ export class HostStream {
     }
   }
 
-  /** The caller sends it, or else the next one at once. */
-  #confirmation(position: number, contact = this.#parts.context.registry.contact()): Buffer {
+  #confirmation(
+    position: number,
+    contact = this.#parts.context.registry.contact(),
+  ): { readonly line: Buffer; readonly promisedMs: number } {
     const { context, hosts } = this.#parts
-    const { intervalMs: wantedMs } = hosts
+    const { wantedMs } = hosts
     const quietMs =
       this.#promisedMs > confirmMs ? Math.round(context.clock.nowMs() - this.#sentAtMs) : undefined
-    this.#promisedMs = agreedIntervalMs(wantedMs, this.offerMs)
     const intervalMs = wantedMs > confirmMs ? wantedMs : undefined
-    return encodeMessage({
-      confirm: { applied: context.registry.state.applied, position, ...contact, intervalMs, quietMs },
-    })
+    const confirm = { applied: context.registry.state.applied, position, ...contact, intervalMs, quietMs }
+    return { line: encodeMessage({ confirm }), promisedMs: agreedIntervalMs(wantedMs, this.offerMs) }
   }
 
   async #nextBatch(): Promise<readonly Buffer[]> {
@@ -227,8 +238,9 @@ export class HostStream {
       followed.version = update.version
       lines.push(...update.lines)
     }
-    lines.push(this.#confirmation(position, contact))
-    this.#sentAtMs = context.clock.nowMs()
+    const { line, promisedMs } = this.#confirmation(position, contact)
+    this.#noteSent(promisedMs)
+    lines.push(line)
     return lines
   }
 

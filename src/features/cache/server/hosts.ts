@@ -10,7 +10,7 @@ const neighboursMax = 16
 export class Hosts<Stream extends { readonly offerMs: number }> {
   readonly #clock: Pick<Clock, 'nowMs'>
   readonly #byConnection = new Map<object, Set<Stream>>()
-  #intervalMs = confirmMs
+  #wantedMs = confirmMs
   #countAgainAtMs = Number.NEGATIVE_INFINITY
 
   constructor(clock: Pick<Clock, 'nowMs'>) {
@@ -18,14 +18,14 @@ export class Hosts<Stream extends { readonly offerMs: number }> {
   }
 
   /** The interval of confirmations that the server would like. */
-  get intervalMs(): number {
+  get wantedMs(): number {
     const nowMs = this.#clock.nowMs()
-    if (nowMs < this.#countAgainAtMs) return this.#intervalMs
+    if (nowMs < this.#countAgainAtMs) return this.#wantedMs
     this.#countAgainAtMs = nowMs + confirmMs
     const offersMs = Array.from(this.#byConnection.values(), (streams) =>
       streams.values().reduce((least, { offerMs }) => Math.min(least, offerMs), Infinity),
     )
-    return (this.#intervalMs = intervalFor(offersMs))
+    return (this.#wantedMs = intervalFor(offersMs))
   }
 
   /** Returns the streams of the same host, and the function that takes this one out again. */

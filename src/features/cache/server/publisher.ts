@@ -32,7 +32,7 @@ export class Publisher {
     metrics.gauge('cache.streams', () => this.#streams.size)
     metrics.gauge('cache.subscriptions', () => feeds.subscriptions)
     metrics.gauge('cache.feeds', () => feeds.size)
-    metrics.gauge('cache.confirm_interval', () => shared.hosts.intervalMs)
+    metrics.gauge('cache.confirm_interval', () => shared.hosts.wantedMs)
   }
 
   async open({ request, rights }: Call): Promise<ApiReply> {
@@ -77,7 +77,7 @@ export class Publisher {
 
   readonly #tick = (): void => {
     const { context, feeds, hosts } = this.#parts
-    const { intervalMs } = hosts
+    const { wantedMs } = hosts
     const { registry, clock } = context
     const nowMs = clock.nowMs()
     const epoch = epochOf(registry)
@@ -85,7 +85,7 @@ export class Publisher {
     const isOutdated = registry.contact().lastContactMs > outdatedMs
     for (const stream of this.#streams) {
       if (stream.head.epoch !== epoch || (isOutdated && nowMs - stream.openedAtMs > outdatedMs)) stream.end()
-      else stream.tick(nowMs, intervalMs)
+      else stream.tick(nowMs, wantedMs)
     }
     if (++this.#ticks % 3 === 0) feeds.sweep()
     const isIdle = this.#streams.size === 0 && feeds.size === 0
