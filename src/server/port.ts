@@ -1,6 +1,8 @@
 /** Opens the server port for Raft, for requests of our agents and Consul's, and for clients that need a certificate. */
 import { Server as GrpcServer } from '@grpc/grpc-js'
 import type { Shutdown } from '../base/shutdown.ts'
+import { poll } from '../base/poll.ts'
+import { stopAll, type Stop } from '../base/stop.ts'
 import { LinkService } from '../agent/link/index.ts'
 import type { Pools } from '../agent/membership/pools.ts'
 import type { Network } from '../agent/network.ts'
@@ -23,12 +25,13 @@ import { commitOf, type StampParts } from './receipts/at-most-once.ts'
 
 /** How long a stopping server may take to answer pending writes of other agents. */
 const drainMsMax = 2_000
+const expiryPollMs = 10_000
 
 interface PortParts {
   readonly config: AgentConfig
   readonly limits: () => Limits
   readonly tools: Pick<Tools, 'clock' | 'log'>
-  readonly network: Pick<Network, 'credentials' | 'servers'>
+  readonly network: Pick<Network, 'credentials' | 'servers' | 'certificates'>
   /** Raft has added its service already. */
   readonly grpc: GrpcServer
   readonly raft: StampParts['raft']
@@ -50,7 +53,7 @@ export async function openServerPort(parts: PortParts, shutdown: Shutdown): Prom
     commitOf({ raft, state: registry.state }),
   )
   forwarded.addTo(grpc)
-  shutdown.push(credentials.onChange(() => forwarded.askToReconnect()))
+  shutdown.push(onOutdatedHandshakes(parts, () => forwarded.askToReconnect()))
   const consulParts = { config, limits, credentials, registry, methods, certificates, pools, clock, log }
   const consul = new ConsulAgents(exactly(parts.answerConsul), consulParts)
   shutdown.push(async () => {
@@ -83,4 +86,18 @@ function serveAutoEncrypt({ config, network, registry: { state }, certificates }
   const limits = { ...linkLimits, requestsMax: 16, bodyBytesMax, arrivingBytesMax }
   new LinkService(certificates({ provesKey: true }), config.datacenter, limits).addTo(grpc)
   return grpc
+}
+
+/** Calls `run` when a new handshake could end differently: certificates or keys have changed, or a certificate has expired. */
+function onOutdatedHandshakes(
+  { network: { credentials, certificates }, tools }: PortParts,
+  run: () => void,
+): Stop {
+  const hasExpired = (): boolean => Date.now() >= (certificates.expiresMs ?? Infinity)
+  let wasExpired = hasExpired()
+  const look = async (): Promise<void> => {
+    if (hasExpired() && !wasExpired) run()
+    wasExpired = hasExpired()
+  }
+  return stopAll([credentials.onChange(run), poll(tools.clock, expiryPollMs, look)])
 }

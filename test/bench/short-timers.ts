@@ -6,6 +6,7 @@ import { withConstant, type Constant } from '../../bench/bundles.ts'
 const constants: readonly Constant[] = [
   ['agent/local/sync/core/schedule.ts', 'readEveryMs', 3_000],
   ['agent/membership/coordinate-reports.ts', 'intervalMsMin', 2_000],
+  ['boot/client-role.ts', 'rebalanceMs', Number(process.env['TEST_REBALANCE_MS'] ?? 100_000)],
   ['namespaces/agent/views.ts', 'reviewMs', 250],
 ]
 

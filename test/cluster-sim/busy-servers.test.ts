@@ -10,7 +10,12 @@ import { simulate } from './host/simulate.ts'
 import type { Bundles, SourceEdit } from './host/world.ts'
 import { mutations } from './mutations.ts'
 import { planOf, withBusyServers } from './plan.ts'
-import { changingInterval, returningServer, type TracedProcedure } from './procedures/intervals.ts'
+import {
+  changingInterval,
+  lostCoordinate,
+  returningServer,
+  type TracedProcedure,
+} from './procedures/intervals.ts'
 import { Site } from './procedures/site.ts'
 import { storyOf } from './search/story.ts'
 import { attempt } from './search/attempt.ts'
@@ -48,6 +53,8 @@ test.each([
 
 test('agents keep their connection while nothing fails, and a restarted server has its share within three minutes', () =>
   follow(returningServer, bundles))
+
+test('a node that was deregistered has its coordinate again soon', () => follow(lostCoordinate, bundles))
 
 /** Seed 8 pauses the leader, and kills each agent. 7, 29 and 50 have a server and a client agent of the last release. */
 test.each([8, 7, ...ifFull(14, 21, 29, 50)])(

@@ -80,10 +80,12 @@ export class Rebalancer {
     // A firewall may hide that server from this agent alone. Without the probe, each review would then cost
     // its callers a timeout, and its cache the confirmations.
     if (preferred && !choice.isUsual(preferred) && (await this.#works(preferred))) choice.returnTo(preferred)
+    const asked = choice.usual([])
+    if (asked) await link.reconnectIfAsked(asked.address)
+    // If that has failed, as with an expired certificate, this chooses another server.
     const usual = choice.usual([])
-    if (usual) await link.reconnectIfAsked(usual.address)
     for (const { server, connectionId, leave } of this.#streams)
-      if (!choice.isUsual(server) || connectionId !== link.connectionId(server.address)) leave()
+      if (server.address !== usual?.address || connectionId !== link.connectionId(server.address)) leave()
   }
 
   /** A server that has just started may be too busy with handshakes to answer the first probe in time. */

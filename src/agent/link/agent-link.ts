@@ -24,7 +24,7 @@ export class AgentLink {
   readonly #limits: LinkLimits
   /** The connections that accept new requests. */
   readonly #connections = new Map<string, LinkConnection>()
-  /** The connections that only finish their pending requests. */
+  /** The connections that get no new requests: they finish their pending ones, or are still on trial. */
   readonly #retired = new Set<LinkConnection>()
   readonly #backoff = new Backoff()
   readonly #timer: NodeJS.Timeout
@@ -74,15 +74,18 @@ export class AgentLink {
 
   /**
    * Replaces the connection if the server has asked for that. The old one stays until the new one is open, so
-   * a wrong certificate on the servers does not cut off the agents that are connected.
+   * a wrong certificate on the servers does not cut off the agents that are connected. A failure counts as
+   * the loss of that server, so that the agent prefers one that accepts new connections.
    */
   async reconnectIfAsked(address: string): Promise<void> {
     const old = this.#current(address)
     if (!old?.isOutdated) return
     const fresh = this.#open(old.target)
     this.#retired.add(fresh)
-    // The old one may have ended meanwhile, or this agent may have got a new certificate itself.
-    if (!(await fresh.opening) || this.#current(address) !== old || !this.#retired.delete(fresh)) return
+    const isOpen = await fresh.opening
+    // Either may have ended meanwhile, or this agent may have got a new certificate itself.
+    if (!isOpen || !this.#retired.has(fresh) || this.#current(address) !== old) return
+    this.#retired.delete(fresh)
     this.#retired.add(old)
     this.#connections.set(keyOf(old.target), fresh)
   }

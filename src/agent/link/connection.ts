@@ -235,6 +235,7 @@ export class LinkConnection {
   }
 
   #cancel(id: number): void {
+    if (!this.#waiting.get(id)?.head.status) this.#keepalive.noteAbandoned()
     this.#outbox.drop(id)
     this.#outbox.add({ id, cancel: true })
     this.#bodies.cancel(id)

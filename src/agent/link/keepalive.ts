@@ -3,7 +3,8 @@
  * cache, and proves no more. So there are none while a streamed reply keeps arriving.
  *
  * Arriving data proves only one direction. If the network drops large packets, an upload is stuck for ever
- * while small confirmations still get through. So a request that has no reply yet is followed by a ping.
+ * while small confirmations still get through. So a request that has no reply yet is followed by a ping,
+ * as is one that was cancelled before its reply.
  */
 import type { Clock } from '../../base/clock.ts'
 import type { Stop } from '../../base/stop.ts'
@@ -19,10 +20,14 @@ interface KeepaliveParts {
   readonly onTimeout: () => void
 }
 
+const confirmationGapMs = 1_000
+
 export class Keepalive {
   readonly #parts: KeepaliveParts
   #dataAtMs = Number.NEGATIVE_INFINITY
-  #hasSentSincePing = false
+  /** Both since the last check. */
+  #hasSent = false
+  #hasAbandoned = false
   /** The last check has relied on arriving data. */
   #hasSkipped = false
   #cancelTimer: Stop | undefined
@@ -46,7 +51,11 @@ export class Keepalive {
   }
 
   noteSent(): void {
-    this.#hasSentSincePing = true
+    this.#hasSent = true
+  }
+
+  noteAbandoned(): void {
+    this.#hasAbandoned = true
   }
 
   #checkIn(delayMs: number): void {
@@ -58,14 +67,15 @@ export class Keepalive {
     const { clock, limits, load } = this.#parts
     const { unanswered, streams } = load()
     const quietMs = clock.nowMs() - this.#dataAtMs
-    const mayBeStuck = this.#hasSentSincePing && unanswered > 0
+    const mayBeStuck = this.#hasAbandoned || (this.#hasSent && unanswered > 0)
     const hasFallenSilent = this.#hasSkipped && quietMs >= limits.pingMs
-    this.#hasSentSincePing = false
+    this.#hasSent = this.#hasAbandoned = false
     this.#hasSkipped = streams > 0 && quietMs < limits.pingMs && !mayBeStuck
     if (this.#hasSkipped) return this.#checkIn(Math.ceil(limits.pingMs - quietMs))
-    // The next confirmation was due long ago. That time counts, or a dead server would be noticed later than
-    // by regular pings.
-    this.#ping(limits.pingTimeoutMs - (hasFallenSilent ? (2 / 3) * limits.pingMs : 0))
+    // The server stopped within a second after its last confirmation. The silence since then counts towards the
+    // timeout, or a dead server would be noticed later than by regular pings.
+    const silentMs = hasFallenSilent ? Math.max(0, limits.pingMs - confirmationGapMs) : 0
+    this.#ping(limits.pingTimeoutMs - silentMs)
   }
 
   #ping(timeoutMs: number): void {

@@ -62,8 +62,8 @@ export class LinkSession {
   readonly #requests = new TransientMap<number, Incoming>()
   readonly #writes = new TransientList<Promise<void>>()
   #draining = false
-  /** Goes out with the next message. */
-  readonly #news = { reconnect: false }
+  /** The next message asks the caller to reconnect. */
+  #mustReconnect = false
 
   constructor(stream: IncomingStream, handler: ApiHandler, { limits, arriving, commit }: SessionParts) {
     this.#stream = stream
@@ -72,7 +72,7 @@ export class LinkSession {
     this.#peer = { address, isLegacy: false, certificate: () => stream.getAuthContext().sslPeerCertificate }
     this.#limits = limits
     this.#arriving = arriving
-    const sink = new AcknowledgingSink(withNews(stream, commit, this.#news))
+    const sink = new AcknowledgingSink(this.#withReconnect(withCommit(stream, commit)))
     const intake = findIntake(stream)
     // Data can still arrive after `end`, when nothing may be written any more.
     if (intake) intake.onData = (bytes) => stream.writable && sink.noteReceived(bytes)
@@ -86,7 +86,18 @@ export class LinkSession {
   }
 
   askToReconnect(): void {
-    this.#news.reconnect = true
+    this.#mustReconnect = true
+  }
+
+  #withReconnect(sink: Sink): Sink {
+    return {
+      once: (event, run) => sink.once(event, run),
+      write: (message, written) => {
+        if (this.#mustReconnect) message.reconnect = true
+        this.#mustReconnect = false
+        return sink.write(message, written)
+      },
+    }
   }
 
   /** Declines blocking queries and new requests. Resolves when all writes are answered. */
@@ -254,9 +265,9 @@ export class LinkSession {
 /**
  * Adds the committed log position to each message. The caller stamps its writes with it, which makes them
  * safe to retry. There is none while the cluster accepts no stamps. To save bytes, the cluster's ID is sent
- * only when it changes, and a request to reconnect only once.
+ * only when it changes.
  */
-function withNews(stream: IncomingStream, source: CommitSource, news: { reconnect: boolean }): Sink {
+function withCommit(stream: IncomingStream, source: CommitSource): Sink {
   let cluster: string | undefined
   return {
     once: (event, run) => stream.once(event, run),
@@ -264,8 +275,6 @@ function withNews(stream: IncomingStream, source: CommitSource, news: { reconnec
       const commit = source()
       if (commit) message.position = commit.position
       if (commit && commit.cluster !== cluster) message.cluster = cluster = commit.cluster
-      if (news.reconnect) message.reconnect = true
-      news.reconnect = false
       return stream.write(message, written)
     },
   }

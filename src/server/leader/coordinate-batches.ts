@@ -102,7 +102,7 @@ export class CoordinateBatches {
         await this.#parts.write({ type: 'set-coordinates', coordinates: part })
       }
     } catch {
-      // This server no longer leads. Each node reports its next coordinate soon.
+      // This server no longer leads. Each node reports again to the next leader.
     }
   }
 }

@@ -54,14 +54,15 @@ export function clientAgent({
   const lost: ((address: string) => void)[] = []
   const connected = new Set<string>()
   const isReady = (address: string): boolean => connected.has(address) || !connected.add(address)
-  const connection = { id: 1, isOutdated: false }
+  const connection = { id: 1, isOutdated: false, refusedBy: '' }
   const link: Partial<AgentLink> = {
     request: ask,
     onLost: (run) => void lost.push(run),
     isReady,
     arrivalsFrom,
     connectionId: () => connection.id,
-    async reconnectIfAsked() {
+    async reconnectIfAsked(address) {
+      if (address === connection.refusedBy) lose(address)
       if (connection.isOutdated) Object.assign(connection, { id: connection.id + 1, isOutdated: false })
     },
   }

@@ -138,6 +138,28 @@ test('an agent without streams has no timer, and returns after a request', async
   expect(await serverOfRead()).toBe(preferred)
 })
 
+test('no timer outlives the last stream', async () => {
+  const { agents, clock } = new Datacenter(1)
+  const request = streamRequest({ subjects: [] })
+  const reading = buffer((await agents[0]!.handle(request)).stream!).catch(() => {})
+  await settle()
+  request.cancellation.cancel()
+  await reading
+  clock.advance(1_000)
+  expect(clock.pending).toBe(0)
+})
+
+test('a server that asks for a new connection and refuses it loses its streams', async () => {
+  const datacenter = await new Datacenter(1).openStreams()
+  const server = datacenter.requests[0]!.server
+  datacenter.agents[0]!.connection.refusedBy = `${server}:8300`
+  await datacenter.pass(150_000)
+  expect(datacenter.shareOf(server)).toBe(0)
+  const opened = () => datacenter.requests.filter(({ path }) => path !== '/v1/status/leader').length
+  await datacenter.pass(600_000)
+  expect(opened()).toBe(2)
+})
+
 test.each([
   ['the agent has a new certificate', { id: 2 }],
   ['the server has new certificates', { isOutdated: true }],

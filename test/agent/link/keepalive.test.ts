@@ -76,6 +76,14 @@ test('a request that is stuck on its way ends the connection, although confirmat
   expect(await timeToEnd()).toSatisfy((ms: number) => ms >= 10_000 && ms <= 13_100)
 })
 
+test('so does a stuck request that was cancelled', async () => {
+  const { keepalive, state, pass, timeToEnd } = connection({ everyMs: 900 })
+  await pass(10_000)
+  state.sends = false
+  keepalive.noteAbandoned()
+  expect(await timeToEnd()).toBeLessThanOrEqual(13_100)
+})
+
 test('a blocking query needs one ping, and an answered request none', async () => {
   const { keepalive, state, pass } = connection({ everyMs: 900 })
   keepalive.noteSent()

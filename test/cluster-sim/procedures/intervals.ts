@@ -205,3 +205,17 @@ export const returningServer: TracedProcedure = async (site, confirmations) => {
     await site.world.sleep(1_000)
   expect(homes(), 'the server has its share again').toEqual(settled)
 }
+
+export const lostCoordinate: TracedProcedure = async (site) => {
+  const server = site.single('s1', 1).start()
+  site.client('c', 11, [1]).start()
+  const hasCoordinate = async () => (await server.ask('GET', 'coordinate/node/c')).status === 200
+  await site.world.sleep(70_000)
+  // An old coordinate is reported every three minutes anyway, which may happen to fall into one round.
+  for (let round = 0; round < 3; round++) {
+    expect(await hasCoordinate(), 'the catalog has the coordinate').toBe(true)
+    await server.ask('PUT', 'catalog/deregister', JSON.stringify({ Node: 'c' }))
+    expect(await hasCoordinate(), 'the coordinate went with its node').toBe(false)
+    await site.world.sleep(70_000)
+  }
+}
