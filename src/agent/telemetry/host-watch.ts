@@ -1,10 +1,11 @@
 /** Raises conditions when the host no longer fits the name and addresses that the agent took at its start. */
 import type { Clock } from '../../base/clock.ts'
 import type { Condition } from '../../base/condition.ts'
+import { isAnyAddress } from '../../base/net/address.ts'
 import { isLoopback } from '../../config/addresses.ts'
 import { hostReadingsKey, type AgentConfig } from '../../config/config.ts'
 import { changeSince } from '../../config/host-readings.ts'
-import { allAddressesOf, type Host } from '../../config/host.ts'
+import type { Host } from '../../config/host.ts'
 import { formatIp, networkOf } from '../../config/network.ts'
 
 /** Listing the interfaces takes milliseconds on a host with many containers. */
@@ -42,11 +43,13 @@ export class HostWatch {
   }
 
   #lostAddresses(host: Host): readonly Condition[] {
-    const present = new Set(allAddressesOf(host).map(({ ip }) => ip))
+    const has = (ip: string): boolean =>
+      host.addresses.some((each) => each.ip === ip) ||
+      (host.idleAddresses ?? []).some((each) => each.ip === ip)
     const { advertiseHost, advertiseWanHost, bindHost } = this.#config
     const own = [advertiseHost, advertiseWanHost, bindHost].map((ip) => formatIp(networkOf(ip)))
-    for (const ip of own) if (!isLoopback(ip) && present.has(ip)) this.#assigned.add(ip)
-    const lost = [...this.#assigned].filter((ip) => !present.has(ip))
+    for (const ip of own) if (!isLoopback(ip) && !isAnyAddress(ip) && has(ip)) this.#assigned.add(ip)
+    const lost = [...this.#assigned].filter((ip) => !has(ip))
     if (lost.length === 0) return []
     const message =
       `this host no longer has the agent's address ${lost.join(' or ')}, so other hosts cannot reach the agent or its ` +

@@ -26,19 +26,20 @@ const layouts: Readonly<Record<number, { readonly offset: bigint; readonly bytes
 }
 const tentativeFlag = 0x40
 
-const library = processLocal((): { readonly calls: Calls | undefined } => {
+/** Loaded at the first use, because `node:ffi` prints a warning in applications that embed an agent. */
+const library = processLocal((): { loaded?: { readonly calls: Calls | undefined } } => ({}))
+
+function load(): Calls | undefined {
   try {
-    return {
-      calls: process.platform === 'linux' && process.arch.endsWith('64') ? loadInterfaceCalls() : undefined,
-    }
+    return process.platform === 'linux' && process.arch.endsWith('64') ? loadInterfaceCalls() : undefined
   } catch {
-    return { calls: undefined } // This Node.js cannot call C functions. Templates then warn of what they miss.
+    return undefined // This Node.js cannot call C functions. Templates then warn of what they miss.
   }
-})
+}
 
 /** `ipv6Table` is the text of `/proc/net/if_inet6`. */
 export function idleAddresses(ipv6Table: string): IdleAddress[] {
-  const { calls } = library
+  const { calls } = (library.loaded ??= { calls: load() })
   const list = Buffer.alloc(8)
   if (calls?.functions.getifaddrs(list) !== 0) return []
   const { functions, memory } = calls

@@ -8,7 +8,6 @@ import type { Clock } from '../../base/clock.ts'
 import { withTimeout } from '../../base/timeout.ts'
 import { compareText } from '../../base/order.ts'
 import type { AgentConfig } from '../../config/config.ts'
-import { thisHost } from '../../config/host.ts'
 import type { AddressGuard } from '../../ports/local-services.ts'
 import { guardOf } from './guard.ts'
 
@@ -23,7 +22,6 @@ export function ownAddresses(config: AgentConfig): AddressGuard {
     [
       ...Object.values(taggedAddressesOf(config)),
       ...interfaces.filter(({ internal }) => !internal).map(({ address }) => address),
-      ...(thisHost().idleAddresses ?? []).map(({ ip }) => ip),
     ].map(normalIp),
   )
   const hasLoopback = !isLoopback(config.advertiseHost)
