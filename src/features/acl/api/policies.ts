@@ -1,6 +1,7 @@
 /** Endpoints for ACL policies, which are written in the primary datacenter. */
 import { builtInPolicies } from '../../../access/built-in.ts'
 import { blockWarnings } from '../../../access/block-warnings.ts'
+import { hasPolicyNameSyntax } from '../../../access/policy-name.ts'
 import { readPolicy, type PolicySource } from '../../../access/read-policy.ts'
 import { readPolicyBody } from '../json/bodies.ts'
 import { policyJson, policyStubJson } from '../json/records.ts'
@@ -107,7 +108,7 @@ function checkName(name: string): void {
   if (name.startsWith('/') || name.startsWith('builtin/')) {
     throw invalid("invalid Name. Names cannot be prefixed with '/' or 'builtin/'")
   }
-  if (/^[\w-]+(?:\/[\w-]*)?$/.test(name)) return
+  if (hasPolicyNameSyntax(name)) return
   throw invalid("invalid Name. Only alphanumeric characters, a single '/', '-' and '_' are allowed")
 }
 

@@ -1,4 +1,5 @@
 /** Applies an auth method's binding rules, which determine the permissions of a new login. */
+import { hasPolicyNameSyntax } from '../../../access/policy-name.ts'
 import { isIdentityName, policyTemplate, invalidVariables } from '../../../access/templates.ts'
 import { Budget } from '../../../base/budget.ts'
 import type { Registry } from '../../../ports/registry.ts'
@@ -151,7 +152,7 @@ const validNames: Readonly<
   service: isIdentityName,
   node: isIdentityName,
   role: (name) => /^[\w-]{1,256}$/.test(name),
-  policy: (name) => /^[\w-]+(?:\/[\w-]*)?$/.test(name) && name.length <= 128,
+  policy: (name) => hasPolicyNameSyntax(name) && name.length <= 128,
 }
 
 function boundName({ bindType, bindName }: BindingRuleData, variables: Variables): string {
