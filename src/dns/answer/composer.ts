@@ -1,6 +1,7 @@
 /** Composes reply messages: selects rows, respects size limits and copies records. */
 import type { Random } from '../../base/random.ts'
 import { chooseOne, pointerPlaceholder, type Answer, type Row, type Target } from './answer.ts'
+import { tcpBytesMax } from './limits.ts'
 import { plainUdpBytes, recordType, type Question } from './message.ts'
 import { questionAt } from './name.ts'
 import { soaSerialFromEnd } from './records.ts'
@@ -9,7 +10,6 @@ import type { Weights } from './weights.ts'
 import type { DnsConfig } from '../../config/dns.ts'
 
 const udpBytesMax = 65_507
-const tcpBytesMax = 65_535
 /** Compression pointers cannot address positions beyond this. */
 const pointerMax = 0x3fff
 const optBytes = 11

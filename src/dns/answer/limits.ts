@@ -1,5 +1,7 @@
 /** Bounds on the work for one query. */
 
+/** Over TCP, the length of a message has 16 bits. */
+export const tcpBytesMax = 65_535
 export const aliasesMax = 3
 /**
  * The instances that one query may examine behind aliases and targets, each of which can lead to thousands of others. Resolvers look up

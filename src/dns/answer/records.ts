@@ -1,13 +1,13 @@
 /** Encodes whole records. */
 import type { Labels } from '../../state/records.ts'
+import { tcpBytesMax } from './limits.ts'
 import { recordType } from './message.ts'
 
 const inClass = 1
 /** Longer TTLs, of more than 68 years, cannot be encoded and are reduced (RFC 2181, 8). */
 const secondsMax = 0x7fff_ffff
 const headBytes = 10
-/** The lengths of a message and of a record's data both have 16 bits. */
-const messageBytesMax = 0xffff
+/** The length of a record's data has 16 bits. */
 const dataBytesMax = 0xffff
 /**
  * Size of everything between the owner of an SRV record and its target, including priority, weight and port.
@@ -80,12 +80,12 @@ export class MetaEncoder {
   /** Omits the entries that are too large for a record. */
   recordsOf(meta: Labels | undefined, head: Head): Buffer[] {
     const records: Buffer[] = []
-    if (!meta || this.#bytes > messageBytesMax) return records
+    if (!meta || this.#bytes > tcpBytesMax) return records
     for (const key of Object.keys(meta)) {
       const data = entryData(key, meta[key] as string)
       if (data && data.length <= dataBytesMax) records.push(recordOf(recordType.txt, data, head))
       this.#bytes += head.owner.length + headBytes + (data?.length ?? 0)
-      if (this.#bytes > messageBytesMax) break
+      if (this.#bytes > tcpBytesMax) break
     }
     return records
   }
