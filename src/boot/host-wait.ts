@@ -5,10 +5,12 @@
  */
 import { isIPv4 } from 'node:net'
 import { systemClock } from '../agent/system-clock.ts'
+import { Cancellation } from '../base/cancellation.ts'
 import type { Clock } from '../base/clock.ts'
 import { lookup, type Lookup } from '../base/dial/lookup.ts'
 import { failure } from '../base/failure.ts'
 import type { Logger } from '../base/logger.ts'
+import { pause } from '../base/pause.ts'
 import { lacksNetwork } from '../config/addresses.ts'
 import { advertisesStandIn, hasPlaceholderName, type AgentConfig } from '../config/config.ts'
 import { thisHost, type Host } from '../config/host.ts'
@@ -80,4 +82,4 @@ async function awaitName(config: AgentConfig, parts: WaitParts): Promise<Loaded>
   return load(readHost())
 }
 
-const nextPoll = (clock: Clock): Promise<void> => new Promise((resolve) => void clock.after(pollMs, resolve))
+const nextPoll = (clock: Clock): Promise<void> => pause(clock, pollMs, new Cancellation())

@@ -43,6 +43,7 @@ export class HostWatch {
   }
 
   #lostAddresses(host: Host): readonly Condition[] {
+    // Not `allAddressesOf`: reading the idle addresses loads `node:ffi`, which prints a warning in an embedding application.
     const has = (ip: string): boolean =>
       host.addresses.some((each) => each.ip === ip) ||
       (host.idleAddresses ?? []).some((each) => each.ip === ip)
