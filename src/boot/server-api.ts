@@ -6,7 +6,7 @@ import { openServerConsumers } from '../features/consumers/server.ts'
 import {
   openFeatures,
   type FeatureOnServer,
-  type ServerFeature,
+  type LoadedFeature,
   type ServerPorts,
 } from '../features/feature.ts'
 import { openNotifications, type Notifications } from '../features/notifications/server.ts'
@@ -24,7 +24,7 @@ import type { Role } from './role.ts'
 interface Parts {
   readonly basics: Basics
   readonly tokens: AgentTokens | undefined
-  readonly serverFeatures: Readonly<Record<'inDefault' | 'inOthers', readonly ServerFeature[]>>
+  readonly serverFeatures: Readonly<Record<'inDefault' | 'inOthers', readonly LoadedFeature[]>>
 }
 
 interface ApiOfOne extends NamespaceApi, Pick<Role, 'control' | 'features'> {

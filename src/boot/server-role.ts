@@ -18,7 +18,7 @@ export { readRemains, writePeersFile } from '../server/raft-group/recovery.ts'
 export async function openServerRole({ basics, features }: RoleParts, shutdown: Shutdown): Promise<Role> {
   const { config, nodeId, limits, tools, network, resources, routes, lifecycle } = basics
   const inDefault = await loadServerFeatures(declared)
-  const inOthers = await loadServerFeatures(declared.filter((feature) => feature.namespaces === 'each'))
+  const inOthers = inDefault.filter((feature) => feature.namespaces === 'each')
   const tables = await loadTables(declared)
   const server = await openServer({
     config,

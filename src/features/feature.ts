@@ -60,8 +60,15 @@ export interface Feature {
 export interface ServerFeature {
   /** The RPC methods that Consul agents call. */
   readonly consulMethods?: Methods
+  /** Creates what all namespaces of a server share. Runs once, with the ports of `default`. Each `open` gets the result. */
+  share?(server: ServerPorts): object
   /** Runs before the server accepts requests. Returns undefined, and loads nothing, if the feature is not used here. */
-  open?(server: ServerPorts): Promise<FeatureOnServer> | undefined
+  open?(server: ServerPorts, shared?: object): Promise<FeatureOnServer> | undefined
+}
+
+/** A `ServerFeature` on one server. `default` must be opened first. */
+export interface LoadedFeature extends Pick<Feature, 'namespaces'>, Pick<ServerFeature, 'consulMethods'> {
+  open(server: ServerPorts): Promise<FeatureOnServer> | undefined
 }
 
 export interface AgentBasics {
@@ -144,9 +151,18 @@ export interface FeatureOnServer extends ServerTasks {
   readonly agentHandlers?: Handlers<AgentContext>
 }
 
-/** Loads the server parts, in the order of `features`. */
-export function loadServerFeatures(features: readonly Feature[]): Promise<readonly ServerFeature[]> {
-  return Promise.all(features.flatMap(({ server }) => (server ? [server()] : [])))
+/** Loads the server parts for one server, in the order of `features`. */
+export function loadServerFeatures(features: readonly Feature[]): Promise<readonly LoadedFeature[]> {
+  return Promise.all(features.flatMap(({ server, namespaces }) => (server ? [load(server, namespaces)] : [])))
+}
+
+async function load(
+  server: () => Promise<ServerFeature>,
+  namespaces: Feature['namespaces'],
+): Promise<LoadedFeature> {
+  const part = await server()
+  let shared: object | undefined
+  return { ...part, namespaces, open: (ports) => part.open?.(ports, (shared ??= part.share?.(ports))) }
 }
 
 /** Opens the features that this agent uses, one after the other. */

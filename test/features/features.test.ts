@@ -3,7 +3,7 @@ import { globSync, readFileSync } from 'node:fs'
 import { dirname, join, normalize } from 'node:path'
 import { expect, test } from 'vitest'
 import { coreMetrics } from '../../src/base/metrics.ts'
-import { openFeatures } from '../../src/features/feature.ts'
+import { loadServerFeatures, openFeatures, type ServerPorts } from '../../src/features/feature.ts'
 import { features, metricTable } from '../../src/features/features.ts'
 
 const root = join(import.meta.dirname, '../..')
@@ -108,4 +108,19 @@ test('features open one after the other, and unused ones are left out', async ()
   const opened = await openFeatures([used('a'), {}, { open: () => undefined }, used('b')], 'ports')
   expect(opened).toEqual(['a', 'b'])
   expect(events).toEqual(['a begins with ports', 'a ends', 'b begins with ports', 'b ends'])
+})
+
+test('the namespaces of a server get the same shared parts, and another server gets its own', async () => {
+  const given: unknown[] = []
+  const part = {
+    share: (ports: ServerPorts) => ({ madeWith: ports }),
+    open: (_: ServerPorts, shared?: object) => void given.push(shared),
+  }
+  for (const server of ['s1', 's2']) {
+    const loaded = await loadServerFeatures([{ name: 'a', namespaces: 'each', server: async () => part }])
+    for (const namespace of ['default', 'dev'])
+      await openFeatures(loaded, `${namespace} of ${server}` as never)
+  }
+  expect(given).toEqual(['s1', 's1', 's2', 's2'].map((server) => ({ madeWith: `default of ${server}` })))
+  expect(given[0]).toBe(given[1])
 })

@@ -1,7 +1,6 @@
 /** The server part of peering, once for each namespace. The code for streams loads with the first peering. */
 import { bindFeatureRoutes } from '../../api/routing/route.ts'
 import { stopAll } from '../../base/stop.ts'
-import type { Namespaces } from '../../ports/namespaces.ts'
 import type { FeatureOnServer, ServerPorts } from '../feature.ts'
 import * as handlers from './api/handlers.ts'
 import { refusingOlderAgents } from './api/older-agents.ts'
@@ -12,12 +11,9 @@ import { sweepTask } from './link/sweep.ts'
 import { peerReadHandlers } from './reads/handlers.ts'
 import { peeringRoutes } from './routes.ts'
 
-/** All namespaces of a server share one. */
-const hubs = new WeakMap<Namespaces, Hub>()
+export const share = (ports: ServerPorts): Hub => new Hub(ports)
 
-export async function open(ports: ServerPorts): Promise<FeatureOnServer> {
-  const hub = hubs.get(ports.namespaces) ?? new Hub(ports)
-  hubs.set(ports.namespaces, hub)
+export async function open(ports: ServerPorts, hub: Hub): Promise<FeatureOnServer> {
   const links = new Links(ports, hub)
   ports.conditions.add(() => conditionsOf(links))
   return {
