@@ -12,7 +12,6 @@ import { lanTiming } from '../core/timing.ts'
 import type {
   QueryHandler,
   GossipPool,
-  JoinAnswer,
   ReceivedEvent,
   MemberEvent,
   PoolMember,
@@ -28,11 +27,11 @@ import type { Tags } from '../wire/serf-messages.ts'
 import { encodeSwim } from '../wire/swim-messages.ts'
 import { addressFilter } from './address-filter.ts'
 import { Envelope } from './envelope.ts'
+import { Exchanges, type OnAnswer } from './exchanges.ts'
 import { answerKeyQueries, endangersKey, manageKeys } from './key-queries.ts'
 import { openKeyring, type Keyring } from './keyring.ts'
 import { KnownMembers } from './known-members.ts'
 import { NameCheck } from './name-check.ts'
-import { resolveAddress } from './resolve.ts'
 import { SharedAnswers } from './shared-answers.ts'
 import { openSockets, type Sockets } from './sockets.ts'
 import { Streams } from './streams.ts'
@@ -56,8 +55,6 @@ export async function startPool(parts: PoolParts, settings: PoolSettings): Promi
   const sockets = await openSockets({ host: settings.bindHost, port: settings.bindPort })
   return new Pool(parts, settings, { sockets, known, ring })
 }
-
-type OnAnswer = (answer: JoinAnswer) => void
 
 interface OpenedParts {
   readonly sockets: Sockets
@@ -83,6 +80,7 @@ class Pool implements GossipPool {
   readonly #address: Address
   readonly #nameCheck: NameCheck
   readonly #core: PoolCore
+  readonly #exchanges: Exchanges
   readonly #answers = new SharedAnswers((join) => this.#core.localState(join))
   readonly #listeners = new Set<(event: MemberEvent) => void>()
   readonly #eventListeners = new Set<(event: ReceivedEvent) => void>()
@@ -131,6 +129,17 @@ class Pool implements GossipPool {
     answerKeyQueries(this, { ring: world.ring, log: parts.log })
     this.#listen()
     this.#before = world.known?.list() ?? []
+    this.#exchanges = new Exchanges({
+      core: this.#core,
+      input: (feed) => this.#input(feed),
+      isStopped: () => Boolean(this.#stopping),
+      streams: this.#streams,
+      timeoutMs: this.#streamTimeoutMs,
+      nameCheck: this.#nameCheck,
+      advertised: this.#address,
+      bound: { host: settings.bindHost, port: world.sockets.port },
+      before: this.#before,
+    })
     if (world.known) this.#core.serf.resume(world.known.clocks)
     this.#input(() => this.#core.serf.start())
     void this.#rejoin()
@@ -158,7 +167,7 @@ class Pool implements GossipPool {
   }
 
   async join(addresses: readonly string[], onAnswer?: OnAnswer): Promise<number> {
-    const outcomes = await Promise.all(addresses.map((text) => this.#joinAll(text, onAnswer)))
+    const outcomes = await Promise.all(addresses.map((text) => this.#exchanges.joinAll(text, onAnswer)))
     const reached = outcomes.reduce((sum, outcome) => sum + outcome.reached, 0)
     if (reached === 0 && addresses.length > 0) {
       throw failure('gossip.cannot-join', { reasons: outcomes.map(({ reason }) => reason).join('; ') })
@@ -333,7 +342,7 @@ class Pool implements GossipPool {
     // The member closes the connection without an answer.
     for (const each of frames) this.#streams.ask(each.to, each).catch(() => {})
     for (const ping of pings) void this.#pingByStream(ping)
-    for (const { to, join } of exchanges) void this.#exchange(to, join)
+    for (const { to, join } of exchanges) void this.#exchanges.exchange(to, join)
     for (const event of events) {
       this.#known?.record(event)
       if (event.kind === 'join' && event.member.name !== this.#settings.name) this.#keepRing()
@@ -416,59 +425,13 @@ class Pool implements GossipPool {
     }
   }
 
-  /** Resolves with the reason if the exchange failed. */
-  async #exchange(to: Address, join: boolean, onAnswer?: OnAnswer): Promise<string | undefined> {
-    if (this.#stopping) return 'this agent is stopping'
-    try {
-      const frame = this.#core.localState(join)
-      const answer = await this.#streams.ask(to, { frame, timeoutMs: this.#streamTimeoutMs })
-      if (answer.kind === 'error' || answer.kind === 'refused') return answer.body
-      if (answer.kind !== 'pushPull') return 'its answer is not a pool state'
-      onAnswer?.(this.#answerOf(to, this.#core.serf.swim.remote.liveMembers(answer.body.nodes)))
-      let refusal: string | undefined
-      this.#input(() => {
-        refusal = this.#core.merge(answer.body, true, to)
-      })
-      return refusal ?? (join ? await this.#nameCheck.findConflict(answer.body.nodes) : undefined)
-    } catch (error) {
-      return (error as Error).message
-    }
-  }
-
-  #answerOf(from: Address, members: readonly PoolMember[]): JoinAnswer {
-    const contact = members.find(({ host, port }) => host === from.host && port === from.port)
-    const isFromSavedMember = this.#before.some(
-      ([name, address]) => name === contact?.name && address === formatAddress(from),
-    )
-    return { from, members, isFromSavedMember }
-  }
-
-  /** Joins every address that the text resolves to. */
-  async #joinAll(text: string, onAnswer?: OnAnswer): Promise<{ reached: number; reason: string }> {
-    try {
-      const targets = await resolveAddress(text, this.#address.port)
-      const reasons = await Promise.all(
-        targets.map(async (to) => (this.#isOwn(to) ? undefined : this.#exchange(to, true, onAnswer))),
-      )
-      const reached = reasons.filter((reason) => reason === undefined).length
-      return { reached, reason: `${text}: ${reasons.join(', ')}` }
-    } catch (error) {
-      return { reached: 0, reason: `${text}: ${(error as Error).message}` }
-    }
-  }
-
-  #isOwn({ host, port }: Address): boolean {
-    if (host === this.#address.host && port === this.#address.port) return true
-    return host === this.#settings.bindHost && port === this.#sockets.port
-  }
-
   #rejoin(): Promise<void> {
     // This agent may have had another name, or another agent may have had our address.
     const own = formatAddress(this.#address)
     const others = this.#before.filter(([name, address]) => name !== this.#settings.name && address !== own)
     return rejoin(others, {
       ...this.#parts,
-      join: (address, onAnswer) => this.#joinAll(address, onAnswer),
+      join: (address, onAnswer) => this.#exchanges.joinAll(address, onAnswer),
       onRejoin: this.#settings.onRejoin,
       announce: () => this.#input(() => this.#core.serf.announceJoin()),
       members: () => this.members(),
