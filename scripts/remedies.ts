@@ -50,6 +50,8 @@ export const remedies: Readonly<Record<FailureCode, string>> = {
     'Check the address, and that port 8301 (between datacenters: 8302) is open for TCP and UDP.',
   'gossip.bad-keyring':
     'Copy `serf/local.keyring` from a working agent, or delete the file, so that the agent uses `encrypt`.',
+  'gossip.pool-incomplete':
+    "Try again, or ask a server. If it lasts, see the agent's log, and check that TCP port 8301 is open between agents.",
   'gossip.unknown-member': 'Use the name that `proconsul members` prints.',
   'gossip.tags-too-long': 'Shorten the datacenter name.',
   'gossip.event-too-long': 'Store the data in the key/value store, and send its key in the event.',

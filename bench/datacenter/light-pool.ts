@@ -10,6 +10,7 @@ import { Coordinates } from '../../src/gossip/core/coordinates.ts'
 import { origin } from '../../src/gossip/core/vivaldi.ts'
 import {
   lanTiming,
+  type GossipPool,
   type JoinAnswer,
   type MemberEvent,
   type PoolMember,
@@ -22,7 +23,7 @@ import { encodeCoordinate } from '../../src/gossip/wire/coordinate-message.ts'
 import { report, spread, type Order } from './orders.ts'
 import { thisHost } from './starting-host.ts'
 
-export { wanTiming } from '../../src/gossip/index.ts'
+export { shortJoinTag, wanTiming } from '../../src/gossip/index.ts'
 
 const hostsPerRack = 40
 /** Round trips on a quiet LAN, in seconds. */
@@ -81,6 +82,8 @@ export const gossip = new SharedGossip()
 
 /** It has the methods of `GossipPool` that a client agent uses without its HTTP API. */
 class LightPool {
+  /** The fetch after a short answer does not concern the servers, so it takes no time here. */
+  readonly whole: GossipPool['whole'] = { isKnown: () => true, onKnown: () => () => {}, wait: async () => {} }
   readonly userEvents = new Listeners<[ReceivedEvent]>()
   isJoined = false
   nextNews = Promise.withResolvers<void>()
@@ -110,6 +113,10 @@ class LightPool {
 
   members(): readonly PoolMember[] {
     return this.isJoined ? gossip.members : [this.#self]
+  }
+
+  size(): number {
+    return this.members().length
   }
 
   setTags(tags: PoolMember['tags']): void {

@@ -99,7 +99,7 @@ export class SimulatedHosts {
     else if (report.kind === 'tags') this.pool.announce(report.number, report.tags)
     else {
       const { id, number, host, knowsPool } = report
-      const joined = knowsPool ? this.pool.rejoin(host) : this.pool.join(number, host)
+      const joined = knowsPool ? this.pool.rejoin(number, host) : this.pool.join(number, host)
       void joined.then((isAnswered) => this.#order({ kind: 'joined', id, isAnswered }))
     }
   }

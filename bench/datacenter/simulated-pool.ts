@@ -4,6 +4,7 @@
  */
 import { createSocket, type Socket as UdpSocket } from 'node:dgram'
 import { connect, createServer, type Socket } from 'node:net'
+import { releaseTag, shortJoinRules } from '../../src/agent/membership/tags.ts'
 import { Listeners } from '../../src/base/listeners.ts'
 import { stopAll, type Stop } from '../../src/base/stop.ts'
 import { newPeer, ownVersions, readCandidate } from '../../src/gossip/core/admission.ts'
@@ -11,6 +12,7 @@ import { encodeAlive } from '../../src/gossip/core/announcements.ts'
 import { packetBytesMax } from '../../src/gossip/core/packet-sender.ts'
 import type { Peer } from '../../src/gossip/core/roster.ts'
 import { pushPullIntervalMs, suspicionBounds } from '../../src/gossip/core/scaling.ts'
+import { shortRequestTo } from '../../src/gossip/core/short-joins.ts'
 import { StateEncoder } from '../../src/gossip/core/state-encoder.ts'
 import type { Envelope } from '../../src/gossip/driver/envelope.ts'
 import { lanTiming, type PoolMember, type UserEvent } from '../../src/gossip/index.ts'
@@ -104,9 +106,13 @@ export class SimulatedPool {
     this.changes.notify()
   }
 
-  /** The join of a member that knows only itself. Resolves with whether it was answered. */
+  /**
+   * The join of a member that knows only itself. Resolves with whether it was answered. After a short answer, a real agent fetches the
+   * pool from another host, which costs the servers nothing.
+   */
   join(number: number, host: string): Promise<boolean> {
-    return this.#exchange(host, () => this.#state([this.members[number] as Peer], true))
+    const self = this.members[number] as Peer
+    return this.#exchange(host, () => this.#state([self], true, self))
   }
 
   /** Like `join`, for a member that is running. Each real join changes the state that the next one gets. */
@@ -117,8 +123,15 @@ export class SimulatedPool {
   }
 
   /** The join of a member that knows the whole pool. */
-  rejoin(host: string): Promise<boolean> {
-    return this.#exchange(host, () => this.#wholeState(true))
+  rejoin(number: number, host: string): Promise<boolean> {
+    const self = this.members[number] as Peer
+    return this.#exchange(host, () => {
+      const peers = this.#started()
+      const present = peers.filter(({ state }) => state === 'alive').length
+      const view = { self, present, peers: () => peers }
+      const short = shortRequestTo({ host, port: realPort }, view, shortJoinRules(false))
+      return this.#state(short ?? peers, true, self)
+    })
   }
 
   /** An exchange whose answer is read. The others are not, because that would take a core. */
@@ -217,18 +230,24 @@ export class SimulatedPool {
     this.#udp.send(this.#envelope.wrapPacket(encodePacket(messages, false)), realPort, host)
   }
 
-  #wholeState(join: boolean): Buffer {
+  #started(): readonly Peer[] {
     const reals = [...this.#reals.values()].map(({ peer }) => peer)
-    return this.#state([...this.members.filter(({ incarnation }) => incarnation > 0), ...reals], join)
+    return [...this.members.filter(({ incarnation }) => incarnation > 0), ...reals]
   }
 
-  #state(peers: readonly Peer[], join: boolean): Buffer {
+  #wholeState(join: boolean): Buffer {
+    return this.#state(this.#started(), join)
+  }
+
+  #state(peers: readonly Peer[], join: boolean, sender?: Peer): Buffer {
+    // Consul's agents do not ask for a short answer.
+    const acceptsPart = sender?.tags[releaseTag] !== undefined
     const statusLTimes = new Map(peers.map(({ name }) => [name, 1]))
     const clocks = { lTime: 2, eventLTime: this.#eventTime + 1, queryLTime: 1 }
     return this.#encoder.encode(
       join,
       peers,
-      encodeSharedState({ ...clocks, statusLTimes, leftMembers: [], events: [] }),
+      encodeSharedState({ ...clocks, acceptsPart, statusLTimes, leftMembers: [], events: [] }),
     )
   }
 

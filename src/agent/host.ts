@@ -62,7 +62,7 @@ export function openLocal(
 ): Promise<LocalServices> {
   const { config, nodeId, processSecret, pool, catalog, tokens, onListedIn } = parts
   const hostChecks = inside && (() => inside.host.registrations.hostChecks())
-  const clusterSize = (): number => pool.members().length
+  const clusterSize = (): number => pool.size()
   const ownTls = parts.certificates.forChecks
   return openLocalAgent(
     {

@@ -147,6 +147,12 @@ export const failures = {
       `the keyring ${d.file} cannot be used: ${d.reason}; repair it, or delete it to start again with the ` +
       'configured key',
   },
+  'gossip.pool-incomplete': {
+    status: 503,
+    say: (d: { waitedMs: number }) =>
+      `the agent has joined a large pool, but has not received all its members within ${d.waitedMs} ms; ` +
+      'try again, or ask a server',
+  },
   'gossip.unknown-member': {
     status: 404,
     say: (d: { name: string }) => `agent: No node found with name '${d.name}'`,

@@ -17,8 +17,10 @@ export type {
   Query,
   QueryListener,
   ReceivedQuery,
+  ShortJoinRules,
   UserEvent,
 } from './ports.ts'
+export { shortJoinTag } from './ports.ts'
 export { restartGraceMs } from './core/restart.ts'
 export { addressFilter } from './driver/address-filter.ts'
 export { smallPoolMax } from './core/scaling.ts'

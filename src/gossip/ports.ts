@@ -6,6 +6,7 @@ import type { KeyReport, KeyTask } from '../base/rules/gossip-key.ts'
 import type { Logger } from '../base/logger.ts'
 import type { Random } from '../base/random.ts'
 import type { Secret } from '../base/secret.ts'
+import type { Stop } from '../base/stop.ts'
 import type { Keyring } from './driver/keyring.ts'
 
 /** The names that serf uses. */
@@ -191,6 +192,18 @@ export interface PoolEncryption {
   readonly verifyOutgoing: boolean
 }
 
+/** The member gives short answers, and needs only a short request. */
+export const shortJoinTag = 'sj'
+
+/** How a member takes part in short joins. See `core/short-joins.ts`. */
+export interface ShortJoinRules {
+  /** A member that `answers` should have `shortJoinTag`, and always gets the whole pool itself. */
+  readonly role: 'asks' | 'answers'
+  /** `refuseUnion` may depend only on servers, and on members of the two sides that have the same ID. */
+  readonly isServer: (tags: PoolMember['tags']) => boolean
+  readonly idOf: (tags: PoolMember['tags']) => string | undefined
+}
+
 export interface PoolSettings {
   readonly name: string
   readonly tags: Readonly<Record<string, string>>
@@ -211,6 +224,8 @@ export interface PoolSettings {
    * undefined. Receives the live members of both sides.
    */
   readonly refuseUnion?: (theirs: readonly PoolMember[], ours: readonly PoolMember[]) => string | undefined
+  /** Without this, every join carries the whole pool. */
+  readonly shortJoins?: ShortJoinRules
   readonly timing?: Partial<PoolTiming>
   /**
    * Called when most members associate our name with another live member. This pool should then be stopped.
@@ -238,9 +253,22 @@ export interface PoolParts {
 /** What others last said of members that we do not have, usually because they had failed before we joined. By name. */
 export type Rumors = ReadonlyMap<string, 'present' | 'left'>
 
+/** Whether a member has the whole pool. It does, except between a short answer to its join and the fetch of the rest. */
+export interface WholePool {
+  isKnown(): boolean
+  /** Called each time that a fetch ends. */
+  onKnown(listener: () => void): Stop
+  /** Rejects with `gossip.pool-incomplete` after a few seconds. */
+  wait(): Promise<void>
+}
+
 export interface GossipPool {
-  /** Includes this member. */
+  /** `query`, `manageKeys` and `forceLeave` wait for it by themselves. */
+  readonly whole: WholePool
+  /** Includes this member and all servers. Others may be missing until `whole` is known. */
   members(): readonly PoolMember[]
+  /** The number of members, including those that have yet to be fetched. */
+  size(): number
   member(name: string): PoolMember | undefined
   /** Changes without an event. */
   rumors(): Rumors
@@ -299,7 +327,7 @@ export interface GossipPool {
 export interface JoinAnswer {
   /** The address that was contacted. Behind a load balancer, no member has it. */
   readonly from: Address
-  /** The live members of the pool there. */
+  /** The live members of the pool there. A short answer has all its servers, but few others. */
   readonly members: readonly PoolMember[]
   /** The member at that address had it, and its name, before this agent restarted. */
   readonly isFromSavedMember: boolean

@@ -18,7 +18,10 @@ export interface Member {
 
 /** The members known to an agent, for `/v1/agent/{members,join,leave,force-leave}`. */
 export interface Membership {
+  /** On a client agent that has just joined a large pool, only `untilWhole` makes sure that this has all members. */
   members(): readonly Member[]
+  /** Rejects with `gossip.pool-incomplete` after a few seconds. */
+  untilWhole(): Promise<void>
   /**
    * Takes addresses as users write them. Resolves with the number of
    * members reached, and rejects if there are none.

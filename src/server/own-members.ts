@@ -42,7 +42,8 @@ export function withOwnMembers(
   }
   const overrides: Partial<GossipPool> = { member, members, onEvent }
   return new Proxy(pool, {
-    get: (_, method: keyof GossipPool) => overrides[method] ?? pool[method].bind(pool),
+    get: (_, name: keyof GossipPool) =>
+      name === 'whole' ? pool.whole : (overrides[name] ?? pool[name].bind(pool)),
   })
 }
 

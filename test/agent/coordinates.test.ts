@@ -32,7 +32,8 @@ function agent({ agents = 3, isStored = true, isOldLeader = false, seconds = 0.0
   const reporter = new CoordinateReporter({
     pool: {
       self: () => members[0]!,
-      members: () => members,
+      members: () => members.slice(0, 7),
+      size: () => members.length,
       coordinate: () => aCoordinate(place.seconds),
       coordinateOf: () => aCoordinate(0),
     },

@@ -44,6 +44,7 @@ let orders: string[]
 function membershipOf(only: Member, pool: string): Membership {
   return {
     members: () => [only],
+    untilWhole: async () => {},
     async join([address = '']) {
       if (address === 'nobody') throw new Error('no answer from nobody')
       orders.push(`${pool}join ${address}`)

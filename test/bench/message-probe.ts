@@ -3,6 +3,7 @@ import { subscribe } from 'node:diagnostics_channel'
 import type { ServerHttp2Stream } from 'node:http2'
 import { LinkSession } from '../../src/agent/link/session.ts'
 import { PoolCore } from '../../src/gossip/core/pool-core.ts'
+import { acceptsPart } from '../../src/gossip/core/short-joins.ts'
 
 const note = (kind: string): void => console.log(`message: ${kind}`)
 
@@ -19,6 +20,6 @@ LinkSession.prototype.receive = function (message) {
 
 const { merge } = PoolCore.prototype
 PoolCore.prototype.merge = function (state, asked, contact) {
-  if (state.join && !asked) note('join')
+  if (state.join && !asked) note(acceptsPart(state) ? 'join' : 'join that needs the whole pool')
   return merge.call(this, state, asked, contact)
 }

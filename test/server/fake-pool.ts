@@ -1,3 +1,4 @@
+import { Listeners } from '../../src/base/listeners.ts'
 import type { GossipPool, MemberEvent, PoolMember } from '../../src/gossip/index.ts'
 
 export function serverMember(name: string, dc: string, more: Partial<PoolMember> = {}): PoolMember {
@@ -26,6 +27,8 @@ export class FakePool {
   readonly silent = new Set<string>()
   readonly rumors = new Map<string, 'present' | 'left'>()
   healthScore = 0
+  hasWholePool = true
+  readonly fetched = new Listeners()
   refusal: Error | undefined
   readonly #self: string | undefined
   readonly #listeners = new Set<(event: MemberEvent) => void>()
@@ -47,6 +50,11 @@ export class FakePool {
       members: () => {
         this.listed++
         return this.members
+      },
+      whole: {
+        isKnown: () => this.hasWholePool,
+        onKnown: (listener) => this.fetched.add(listener),
+        wait: async () => {},
       },
       member: (wanted) => this.members.find(({ name }) => name === wanted),
       rumors: () => this.rumors,

@@ -80,7 +80,12 @@ export async function guardedWorld({
     leave: done,
     reload: done,
   }
-  const membership = { members: () => members, join: async () => 1, forceLeave: done }
+  const membership = {
+    members: () => members,
+    join: async () => 1,
+    untilWhole: () => Promise.resolve(),
+    forceLeave: done,
+  }
   const report = () => ({ beganMs: 0, intervalMs: 1, gauges: [], meters: [] })
   const certificates = new AgentCertificates(
     { clock, random: seededRandom(1), log, metrics: silentMetrics, ask: api, wallNowMs: () => 0 },

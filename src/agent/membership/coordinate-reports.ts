@@ -24,7 +24,7 @@ const movedMsMin = 0.5
 const comparedMax = 16
 
 interface ReporterParts {
-  readonly pool: Pick<GossipPool, 'self' | 'members' | 'coordinate' | 'coordinateOf'>
+  readonly pool: Pick<GossipPool, 'self' | 'members' | 'size' | 'coordinate' | 'coordinateOf'>
   readonly catalog: ApiHandler
   readonly clock: Clock
   readonly random: Random
@@ -56,7 +56,7 @@ export class CoordinateReporter {
 
   #schedule(): void {
     const { pool, clock, random } = this.#parts
-    const intervalMs = Math.max(intervalMsMin, (pool.members().length / perSecondMax) * 1_000)
+    const intervalMs = Math.max(intervalMsMin, (pool.size() / perSecondMax) * 1_000)
     this.#cancelTimer = clock.after(intervalMs * (1 + random.next()), () => {
       this.#schedule()
       if (this.#isDue()) void this.#report()

@@ -49,7 +49,8 @@ function lanJoiner({ config, tools, pools: { lan: pool }, network, server, onFat
   const { servers, choice } = network
   // If servers share an address, each attempt may reach another server, or a client.
   const hasCluster = (): boolean => (server?.hasState() ? server.status().hasLeader : isComplete(servers))
-  const alive = (): number => pool.members().filter(({ status }) => status === 'alive').length
+  const alive = (): number =>
+    pool.whole.isKnown() ? pool.members().filter(({ status }) => status === 'alive').length : pool.size()
   const joiner = new Joiner(
     {
       ...tools,

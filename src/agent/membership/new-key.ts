@@ -6,6 +6,7 @@ import type { Clock } from '../../base/clock.ts'
 import { failure } from '../../base/failure.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Secret } from '../../base/secret.ts'
+import { stopAll } from '../../base/stop.ts'
 import { digestOf, type GossipPool, type Keyring } from '../../gossip/index.ts'
 import type { Keyrings } from '../link/credentials.ts'
 import type { Pools } from './pools.ts'
@@ -115,10 +116,11 @@ function useWhenKnown(
     if (reason !== undefined) log.error('the new gossip key cannot be used', { reason })
   }
   const look = (): void => {
+    if (!pool.whole.isKnown()) return
     // An agent that starts knows no other member yet.
     if (behind().length === 0 && (!isStarting || alive().length > 1)) void use()
   }
-  const forgetPool = pool.onEvent(look)
+  const forgetPool = stopAll([pool.onEvent(look), pool.whole.onKnown(look)])
   const cancelTimer = clock.after(waitMsMax, () => {
     log.warn('these members did not get the new gossip key in time, and will lose contact', {
       members: behind(),

@@ -2,7 +2,7 @@
 import { join } from 'node:path'
 import { formatAddress, type Address } from '../../base/net/address.ts'
 import { failure, isFailure } from '../../base/failure.ts'
-import { startPool, wanTiming, type GossipPool, type PoolParts } from '../../gossip/index.ts'
+import { shortJoinTag, startPool, wanTiming, type GossipPool, type PoolParts } from '../../gossip/index.ts'
 import type { AgentConfig } from '../../config/config.ts'
 import { encryptionOf, type Keyrings } from '../link/credentials.ts'
 import type { SecurityMode } from '../../rpc/security-mode.ts'
@@ -18,6 +18,7 @@ import {
   serverOf,
   serversBehind,
   shortId,
+  shortJoinRules,
   tagsOf,
   tlsTag,
   tlsTagOf,
@@ -98,6 +99,7 @@ function openLanPool(
         ...tlsTagOf(accepts),
         [processTag]: processTagOf(processSecret),
         ...firstKeyTag(gossip.encryptKey, keyrings.lan),
+        ...(config.server && { [shortJoinTag]: '1' }),
         // The tag must be present at the first join, or another cluster would admit this server.
         ...(cluster !== undefined && { [clusterTag]: cluster }),
         ...(choice?.clusterId !== undefined && { [usesTag]: shortId(choice.clusterId) }),
@@ -120,6 +122,7 @@ function openLanPool(
         return reason ?? choice?.refuse(member)
       },
       refuseUnion: (theirs, ours) => refuseUnion(theirs, ours, choice?.needs(theirs)),
+      shortJoins: shortJoinRules(config.server),
       onRejoin: (answer) => choice?.noteFormerPool(serversBehind(answer)),
       nameClaimed(member) {
         const server = serverOf(member)
@@ -210,6 +213,7 @@ function membershipOf(pool: GossipPool): Membership {
         status,
         versions,
       })),
+    untilWhole: () => pool.whole.wait(),
     join: (addresses) => pool.join(addresses),
     forceLeave: (node, prune) => pool.forceLeave(node, prune),
   }

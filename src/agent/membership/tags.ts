@@ -3,7 +3,7 @@ import { formatAddress } from '../../base/net/address.ts'
 import { formatDurationMs } from '../../base/duration.ts'
 import { isFailure } from '../../base/failure.ts'
 import { firstLevel } from '../../base/format-level.ts'
-import type { GossipPool, JoinAnswer, PoolMember, PoolStatus } from '../../gossip/index.ts'
+import type { GossipPool, JoinAnswer, PoolMember, PoolStatus, ShortJoinRules } from '../../gossip/index.ts'
 import type { Tagged } from '../../ports/own-server.ts'
 import type { SecurityMode } from '../../rpc/security-mode.ts'
 import type { VersionLimits } from '../../state/index.ts'
@@ -273,6 +273,13 @@ type Members = readonly PoolMember[]
 export function refuseUnion(theirs: Members, ours: Members, isNeeded = false): string | undefined {
   return refuseTwins(theirs, ours) ?? (isNeeded ? undefined : refuseOtherCluster(theirs, ours))
 }
+
+/** What `refuseUnion` and the choice of a cluster read. A short answer to a join must have all of it. */
+export const shortJoinRules = (isServer: boolean): ShortJoinRules => ({
+  role: isServer ? 'answers' : 'asks',
+  isServer: (tags) => tags['role'] === 'consul',
+  idOf: (tags) => tags['id'],
+})
 
 /** In a merged pool, Consul agents would send each request to one cluster or the other. */
 function refuseOtherCluster(theirs: Members, ours: Members): string | undefined {

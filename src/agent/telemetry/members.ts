@@ -15,12 +15,19 @@ export function measureMembers(metrics: Metrics, pool: GossipPool): void {
       .filter(({ status, tags }) => status === 'alive' && (tags['role'] === 'consul') === areServers).length
   metrics.gauge('memberlist.health.score', () => Number(pool.stats()['health_score']))
   metrics.gauge('members.servers', () => alive(true))
-  metrics.gauge('members.clients', () => alive(false))
+  const ifWhole = (count: () => number) => (): number | undefined =>
+    pool.whole.isKnown() ? count() : undefined
+  metrics.gauge(
+    'members.clients',
+    ifWhole(() => alive(false)),
+  )
   metrics.gauge(
     'members.consul',
-    () =>
-      pool.members().filter(({ status, tags }) => status === 'alive' && consulReleaseOf(tags) !== undefined)
-        .length,
+    ifWhole(
+      () =>
+        pool.members().filter(({ status, tags }) => status === 'alive' && consulReleaseOf(tags) !== undefined)
+          .length,
+    ),
   )
 }
 

@@ -1,7 +1,7 @@
 import type { Member, Membership } from '../../ports/membership.ts'
 import type { ApiReply } from '../../ports/request.ts'
 import { consulReleaseOf } from '../../base/version.ts'
-import { failure } from '../../base/failure.ts'
+import { failure, isFailure } from '../../base/failure.ts'
 import type { AgentContext } from '../agent-context.ts'
 import type { Call } from '../call.ts'
 import { memberFields } from '../filter/fields.ts'
@@ -10,7 +10,7 @@ import { filterOf } from '../filter/filter.ts'
 import { memberJson } from '../../consul-json/member.ts'
 import { emptyReply, jsonReply } from '../replies.ts'
 
-export function list({ membership, wan }: AgentContext, { query, rights }: Call): Promise<ApiReply> {
+export async function list({ membership, wan }: AgentContext, { query, rights }: Call): Promise<ApiReply> {
   const { keep } = filterOf(query, memberFields)
   const segment = query.first('segment')
   const listOf = async (members: readonly Member[]): Promise<ApiReply> => {
@@ -31,11 +31,13 @@ export function list({ membership, wan }: AgentContext, { query, rights }: Call)
   if (segment && segment !== '_all') {
     throw failure('api.failed', { reason: 'Network segments are not supported in this version of Consul' })
   }
+  await membership.untilWhole()
   return listOf(membership.members())
 }
 
 /** Only in Proconsul: the hosts that still run Consul, and its release. */
-export function listConsulAgents({ membership }: AgentContext, { rights }: Call): ApiReply {
+export async function listConsulAgents({ membership }: AgentContext, { rights }: Call): Promise<ApiReply> {
+  await membership.untilWhole()
   const found = membership.members().filter(({ status }) => status === 'alive' || status === 'failed')
   const { rows, headers } = rights.shown(found, ({ name }) => ({ resource: 'node', access: 'read', name }))
   const agents = rows.flatMap(({ name, address, tags, status }) => {
@@ -64,8 +66,9 @@ export async function forceLeave(context: AgentContext, { rest: node, query }: C
   return emptyReply
 }
 
-/** All errors of gossip become status 500 with their message. */
+/** As in Consul, errors of gossip become status 500 with their message. */
 function refuse(error: unknown): never {
+  if (isFailure(error, 'gossip.pool-incomplete')) throw error
   throw failure('api.failed', { reason: error instanceof Error ? error.message : String(error) })
 }
 

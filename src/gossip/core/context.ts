@@ -48,6 +48,8 @@ export interface Context {
   readonly read: typeof readCandidate
   /** Room in a packet without its label and encryption. */
   readonly packetBytesMax: number
+  /** While the rest of the pool is being fetched, how many live members it has. Otherwise 0. */
+  expectedMembers: number
   /** Replaced when the driver takes the effects. */
   effects: Effects
 }

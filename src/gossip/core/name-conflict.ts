@@ -42,7 +42,9 @@ export class NameConflict {
   }
 
   #ask(): void {
-    const { queries, self, lost } = this.#parts
+    const { context, queries, self, lost } = this.#parts
+    // The few members of a short answer are no majority.
+    if (context.expectedMembers > 0) return void context.timers.after(settleMs, () => this.#ask())
     const { name, host, port } = self()
     let answers = 0
     const holders: Address[] = []

@@ -5,22 +5,26 @@
 import type { Address } from '../../base/net/address.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Random } from '../../base/random.ts'
-import type { PoolSettings } from '../ports.ts'
-import type { PushPull } from '../wire/frame.ts'
+import type { PoolSettings, ShortJoinRules } from '../ports.ts'
+import { encodePushPull, type PushPull } from '../wire/frame.ts'
 import { decodePacket } from '../wire/packet.ts'
+import { decodeSharedState, type ShortJoinFields } from '../wire/serf-messages.ts'
 import { readCandidate } from './admission.ts'
 import { Warnings } from './warnings.ts'
 import { noEffects, type Context, type Effects } from './context.ts'
 import { packetBytesMax } from './packet-sender.ts'
+import { PoolFetch } from './pool-fetch.ts'
+import type { Peer } from './roster.ts'
 import { Serf, type SerfParts } from './serf.ts'
-import { StateEncoder } from './state-encoder.ts'
+import { acceptsPart, shortAnswerTo, shortRequestTo } from './short-joins.ts'
+import { nodeStateOf, StateEncoder } from './state-encoder.ts'
 import { Timers } from './timers.ts'
 import { lanTiming } from './timing.ts'
 
 export interface PoolCoreParts extends Pick<SerfParts, 'drops'> {
   readonly settings: Pick<
     PoolSettings,
-    'name' | 'tags' | 'refuse' | 'refuseUnion' | 'timing' | 'nameLost' | 'nameClaimed'
+    'name' | 'tags' | 'refuse' | 'refuseUnion' | 'shortJoins' | 'timing' | 'nameLost' | 'nameClaimed'
   >
   /** The address announced to others. Must be an IP address, not a name or a wildcard. */
   readonly address: Address
@@ -39,6 +43,10 @@ export class PoolCore {
   readonly serf: Serf
   readonly #context: Context
   readonly #encoder = new StateEncoder()
+  readonly #rules: ShortJoinRules | undefined
+  readonly #fetch: PoolFetch | undefined
+  /** For each join that got a short answer, so that its merge need not go through the pool again. */
+  readonly #deciding = new WeakMap<PushPull, readonly Peer[]>()
 
   constructor(parts: PoolCoreParts) {
     const { settings, address, overheadBytes = 0, read = readCandidate, random, log } = parts
@@ -52,9 +60,18 @@ export class PoolCore {
       warnings,
       read,
       packetBytesMax: packetBytesMax - overheadBytes,
+      expectedMembers: 0,
       effects: noEffects(),
     }
     this.serf = new Serf({ context: this.#context, settings, address, drops: parts.drops })
+    this.#rules = settings.shortJoins
+    if (this.#rules?.role === 'asks')
+      this.#fetch = new PoolFetch({
+        context: this.#context,
+        swim: this.serf.swim,
+        isServer: this.#rules.isServer,
+        log,
+      })
   }
 
   /**
@@ -84,9 +101,41 @@ export class PoolCore {
     this.#context.warnings.warn('refused a gossip message', { ...from, reason })
   }
 
-  /** Returns the frame that starts or answers a push/pull. */
+  /** False between a short answer and the fetch of the rest. */
+  get hasWholePool(): boolean {
+    return this.#context.expectedMembers === 0
+  }
+
+  /** Returns all that we know, as the frame of a push/pull. */
   localState(join: boolean): Buffer {
-    return this.#encoder.encode(join, this.serf.swim.peers(), this.serf.sharedState())
+    return this.#encoder.encode(join, this.serf.swim.peers(), this.serf.sharedState(this.#ownFields))
+  }
+
+  /** Returns the frame that starts a push/pull. */
+  request(to: Address, join: boolean): Buffer {
+    const { swim } = this.serf
+    // A contact that has just started would take our few members for the pool.
+    if (!this.hasWholePool) return this.#partialState(join, [swim.self], this.#ownFields)
+    const peers = join && this.#rules?.role === 'asks' && shortRequestTo(to, swim, this.#rules)
+    return peers ? this.#partialState(join, peers, this.#ownFields) : this.localState(join)
+  }
+
+  /** False while we have only a part of the pool, which the sender would take for all of it. */
+  canAnswer(request: PushPull): boolean {
+    return this.hasWholePool || acceptsPart(request)
+  }
+
+  /** Undefined if the request gets `localState`. Call this before `merge`. */
+  shortAnswer(request: PushPull): Buffer | undefined {
+    const { swim } = this.serf
+    const rules = request.join && this.#rules?.role === 'answers' ? this.#rules : undefined
+    const answer = rules && shortAnswerTo(request, swim, rules)
+    if (!answer) return undefined
+    this.#deciding.set(request, answer.deciding)
+    const peers = [...answer.deciding, ...answer.sample]
+    // SWIM soon forgets a member that has left. When it returns, it must still learn of that leave, to refute it.
+    const names = [...peers, ...request.nodes].map(({ name }) => name)
+    return this.#partialState(true, peers, { partOf: swim.present }, [...new Set(names)])
   }
 
   /**
@@ -94,11 +143,38 @@ export class PoolCore {
    * Returns the reason if the state was refused.
    */
   merge(state: PushPull, asked: boolean, contact?: Address): string | undefined {
-    const refusal = state.join ? this.serf.swim.remote.unionRefusalReason(state.nodes) : undefined
+    const { join, nodes } = state
+    const { swim } = this.serf
+    const refusal = join
+      ? swim.remote.unionRefusalReason(nodes, this.#deciding.get(state))
+      : contact && this.#fetch?.refusalReason(nodes)
     if (refusal !== undefined) return refusal
-    this.serf.merge(state, asked && state.join)
-    if (contact && state.join) this.serf.swim.followUp(contact, state.nodes)
+    const shared = decodeSharedState(state.userState)
+    const partOf = shared?.partOf ?? 0
+    const presentBefore = swim.present
+    this.serf.merge(nodes, shared, asked && join)
+    if (contact && join) swim.followUp(contact, nodes, partOf || nodes.length)
+    if (contact) this.#fetch?.answered({ from: contact, join, nodes, partOf }, presentBefore)
     return undefined
+  }
+
+  /** Call when one of the `exchanges` in the effects has failed. */
+  exchangeFailed(to: Address, reason: string): void {
+    this.#fetch?.failed(to, reason)
+  }
+
+  get #ownFields(): ShortJoinFields {
+    return { acceptsPart: this.#rules?.role === 'asks', partOf: this.#context.expectedMembers }
+  }
+
+  #partialState(
+    join: boolean,
+    peers: readonly Peer[],
+    fields: ShortJoinFields,
+    names: readonly string[] = peers.map(({ name }) => name),
+  ): Buffer {
+    const userState = this.serf.sharedState(fields, names)
+    return encodePushPull({ join, nodes: peers.map(nodeStateOf), userState })
   }
 
   takeEffects(): Effects {

@@ -42,8 +42,9 @@ export class RemoteStates {
   /**
    * Returns why this state must not be merged when joining: none of its live members can be admitted, or the
    * two pools cannot be combined. Individual members that cannot be admitted are skipped by the merge.
+   * `deciding`: those of our members that can be a reason.
    */
-  unionRefusalReason(nodes: readonly NodeState[]): string | undefined {
+  unionRefusalReason(nodes: readonly NodeState[], deciding = this.#roster.byAge()): string | undefined {
     let reason: string | undefined
     const theirs: PoolMember[] = []
     let isAnyAdmitted = false
@@ -60,7 +61,7 @@ export class RemoteStates {
       if (refusal !== undefined) reason ??= `${node.name} cannot be admitted: ${refusal}`
     }
     if (!isAnyAdmitted) return reason
-    const ours = this.#roster.byAge().filter(({ state }) => state === 'alive')
+    const ours = deciding.filter(({ state }) => state === 'alive')
     return this.#parts.refuseUnion?.(
       theirs,
       ours.map((peer) => describe(peer, 'alive')),

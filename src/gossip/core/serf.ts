@@ -1,18 +1,19 @@
 /** serf's layer above SWIM: tags, join and leave intents, user events, queries and coordinates. */
 import type { Address } from '../../base/net/address.ts'
 import type { PoolMember, PoolSettings, PoolStatus, Rumors } from '../ports.ts'
-import type { PushPull } from '../wire/frame.ts'
 import {
   asUserMessage,
   decodeSerf,
-  decodeSharedState,
   encodeSerf,
   encodeSharedState,
   type JoinIntent,
   type LeaveIntent,
   type SerfMessage,
+  type SharedState,
+  type ShortJoinFields,
   type Tags,
 } from '../wire/serf-messages.ts'
+import type { NodeState } from '../wire/swim-messages.ts'
 import { describeCandidate, type Candidate } from './admission.ts'
 import { BroadcastQueue } from './broadcast-queue.ts'
 import type { Context } from './context.ts'
@@ -67,7 +68,7 @@ export class Serf implements SwimListener {
     const queue = (): BroadcastQueue =>
       new BroadcastQueue({
         lengthMax: () => Math.max(queueLengthMin, 2 * this.#members.size),
-        sendsMax: () => retransmitLimit(context.timing.retransmitMult, this.#members.size),
+        sendsMax: () => retransmitLimit(context.timing.retransmitMult, this.size),
       })
     this.#queues = { intent: queue(), query: queue(), event: queue() }
     this.swim = new Swim({
@@ -109,6 +110,10 @@ export class Serf implements SwimListener {
     this.swim.start()
     this.#members.start()
     timers.after(timing.reconnectIntervalMs, this.#reconnect)
+  }
+
+  get size(): number {
+    return Math.max(this.#members.size, this.#context.expectedMembers)
   }
 
   members(): PoolMember[] {
@@ -201,27 +206,28 @@ export class Serf implements SwimListener {
     )
   }
 
-  sharedState(): Buffer {
+  /** With `only`, it has just the members with these names, and no events. */
+  sharedState(fields: ShortJoinFields = {}, only?: readonly string[]): Buffer {
+    const times = this.#members.statusLTimes()
+    const members = only?.flatMap((name) => this.member(name) ?? []) ?? this.members()
     return encodeSharedState({
+      ...fields,
       lTime: this.#members.clock.time,
       eventLTime: this.events.clock.time,
       queryLTime: this.queries.clock.time,
-      statusLTimes: this.#members.statusLTimes(),
-      leftMembers: this.members()
-        .filter(({ status }) => status === 'left')
-        .map(({ name }) => name),
-      events: this.events.shared(),
+      statusLTimes: only ? new Map(members.map(({ name }) => [name, times.get(name) ?? 0])) : times,
+      leftMembers: members.filter(({ status }) => status === 'left').map(({ name }) => name),
+      events: only ? [] : this.events.shared(),
     })
   }
 
-  merge({ nodes, userState }: PushPull, joining: boolean): void {
+  merge(nodes: readonly NodeState[], state: SharedState | undefined, joining: boolean): void {
     // The first members that we reach may be as new as we are, so their clocks reveal nothing about the pool that we join through them. A
     // member that lost contact with others was already part of the pool.
-    const isEntering = joining || dwarfs(nodes.length, this.#members.size)
+    const isEntering = joining || dwarfs(state?.partOf || nodes.length, this.size)
     const isNew =
       isEntering && this.events.clock.time === 1 && this.members().every(({ status }) => status !== 'failed')
     this.swim.merge(nodes, joining)
-    const state = decodeSharedState(userState)
     if (!state) return
     if (this.#fresh || isNew) this.events.ignoreBefore(state.eventLTime)
     this.#fresh = false
@@ -254,7 +260,7 @@ export class Serf implements SwimListener {
       intent_queue: String(this.#queues.intent.length),
       left: count('left'),
       member_time: String(this.#members.clock.time),
-      members: String(this.#members.size),
+      members: String(this.size),
       query_queue: String(this.#queues.query.length),
       query_time: String(this.queries.clock.time),
       swim_queue: String(this.swim.queueLength),

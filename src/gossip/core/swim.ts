@@ -80,7 +80,7 @@ export class Swim {
     const { timers, timing, random } = parts.context
     this.#roster = new Roster(random)
     this.remote = new RemoteStates(parts, this.#roster)
-    this.#announcements = new Announcements(() => retransmitLimit(timing.retransmitMult, this.#roster.size))
+    this.#announcements = new Announcements(() => retransmitLimit(timing.retransmitMult, this.#poolSize))
     const { own, refutation, routine } = this.#announcements.queues
     const [urgent, shared] = [
       [own, refutation],
@@ -109,6 +109,14 @@ export class Swim {
 
   get queueLength(): number {
     return this.#announcements.length
+  }
+
+  get present(): number {
+    return this.#present
+  }
+
+  get #poolSize(): number {
+    return Math.max(this.#roster.size, this.#context.expectedMembers)
   }
 
   start(): void {
@@ -216,12 +224,12 @@ export class Swim {
   }
 
   /** Call after merging the answer to a join. Our request went out before we knew this answer, or those of other contacts. */
-  followUp(contact: Address, nodes: readonly NodeState[]): void {
+  followUp(contact: Address, nodes: readonly NodeState[], theirPoolSize: number): void {
     const { self } = this
     const record = nodes.find(({ name }) => name === self.name)
     if (record && record.incarnation < self.incarnation && !this.#leaving)
       this.#sender.send(contact, encodeAlive(self))
-    if (dwarfs(this.#present, nodes.length))
+    if (dwarfs(this.#present, theirPoolSize))
       this.#context.effects.exchanges.push({ to: contact, join: false })
   }
 
@@ -261,7 +269,7 @@ export class Swim {
   }
 
   #exchangeEveryMs(): number {
-    return pushPullIntervalMs(this.#context.timing.pushPullIntervalMs, this.#roster.size)
+    return pushPullIntervalMs(this.#context.timing.pushPullIntervalMs, this.#poolSize)
   }
 
   readonly #exchange = (): void => {
@@ -398,8 +406,8 @@ export class Swim {
     this.#become(peer, 'suspect')
     this.#announcements.accuse('suspect', suspect)
     const { timers, timing, random } = this.#context
-    const present = this.#present
-    const bounds = suspicionBounds(timing, { members: this.#roster.size, present })
+    const present = Math.max(this.#present, this.#context.expectedMembers)
+    const bounds = suspicionBounds(timing, { members: this.#poolSize, present })
     peer.suspicion = new Suspicion(timers, bounds, {
       accuser: suspect.from,
       atLeastMs: isRestarting(peer) ? restartGraceMs : 0,

@@ -1,5 +1,6 @@
 /** The exchanges of state that this member begins: its joins, and those that the core asks for. */
 import { formatAddress, type Address } from '../../base/net/address.ts'
+import type { Exchange } from '../core/context.ts'
 import type { PoolCore } from '../core/pool-core.ts'
 import { sameAddress } from '../core/roster.ts'
 import type { JoinAnswer, PoolMember } from '../ports.ts'
@@ -31,11 +32,11 @@ export class Exchanges {
   }
 
   /** Resolves with the reason if the exchange failed. */
-  async exchange(to: Address, join: boolean, onAnswer?: OnAnswer): Promise<string | undefined> {
+  async #exchange(to: Address, join: boolean, onAnswer?: OnAnswer): Promise<string | undefined> {
     const { core, input, isStopped, streams, timeoutMs, nameCheck } = this.#parts
     if (isStopped()) return 'this agent is stopping'
     try {
-      const answer = await streams.ask(to, { frame: core.localState(join), timeoutMs })
+      const answer = await streams.ask(to, { frame: core.request(to, join), timeoutMs })
       if (answer.kind === 'error' || answer.kind === 'refused') return answer.body
       if (answer.kind !== 'pushPull') return 'its answer is not a pool state'
       onAnswer?.(this.#answerOf(to, core.serf.swim.remote.liveMembers(answer.body.nodes)))
@@ -49,12 +50,19 @@ export class Exchanges {
     }
   }
 
+  /** For an exchange in the core's effects. */
+  async carryOut({ to, join }: Exchange): Promise<void> {
+    const { core, input } = this.#parts
+    const reason = await this.#exchange(to, join)
+    if (reason !== undefined && !join) input(() => core.exchangeFailed(to, reason))
+  }
+
   /** Joins every address that the text resolves to. */
   async joinAll(text: string, onAnswer?: OnAnswer): Promise<{ reached: number; reason: string }> {
     try {
       const targets = await resolveAddress(text, this.#parts.advertised.port)
       const reasons = await Promise.all(
-        targets.map(async (to) => (this.#isOwn(to) ? undefined : this.exchange(to, true, onAnswer))),
+        targets.map(async (to) => (this.#isOwn(to) ? undefined : this.#exchange(to, true, onAnswer))),
       )
       const reached = reasons.filter((reason) => reason === undefined).length
       return { reached, reason: `${text}: ${reasons.join(', ')}` }

@@ -34,8 +34,9 @@ import { KnownMembers } from './known-members.ts'
 import { NameCheck } from './name-check.ts'
 import { SharedAnswers } from './shared-answers.ts'
 import { openSockets, type Sockets } from './sockets.ts'
-import { Streams } from './streams.ts'
+import { Streams, type Reply } from './streams.ts'
 import { rejoin } from './rejoin.ts'
+import { WholePoolWatch } from './whole-pool.ts'
 
 /** The largest number of events that an exchange of state normally contains. */
 const waitingEventsMax = 512
@@ -66,6 +67,7 @@ interface OpenedParts {
 const earlyMsMax = 50
 
 class Pool implements GossipPool {
+  readonly whole: WholePoolWatch
   readonly #parts: PoolParts
   readonly #settings: PoolSettings
   readonly #sockets: Sockets
@@ -126,6 +128,7 @@ class Pool implements GossipPool {
       random: parts.random,
       log: parts.log,
     })
+    this.whole = new WholePoolWatch(parts.clock, () => this.#core.hasWholePool)
     answerKeyQueries(this, { ring: world.ring, log: parts.log })
     this.#listen()
     this.#before = world.known?.list() ?? []
@@ -147,6 +150,10 @@ class Pool implements GossipPool {
 
   members(): readonly PoolMember[] {
     return this.#core.serf.members()
+  }
+
+  size(): number {
+    return this.#core.serf.size
   }
 
   member(name: string): PoolMember | undefined {
@@ -189,6 +196,7 @@ class Pool implements GossipPool {
   }
 
   async forceLeave(name: string, prune: boolean): Promise<void> {
+    if (!this.whole.isKnown()) await this.whole.wait()
     if (!this.#core.serf.knows(name)) throw failure('gossip.unknown-member', { name })
     await this.#untilDone((done) => this.#core.serf.forceLeave({ name, prune }, done))
   }
@@ -209,7 +217,8 @@ class Pool implements GossipPool {
     return () => this.#eventListeners.delete(listener)
   }
 
-  query(query: Query, listener: QueryListener): Promise<void> {
+  async query(query: Query, listener: QueryListener): Promise<void> {
+    if (!this.whole.isKnown()) await this.whole.wait()
     return this.#untilDone((done) => this.#core.serf.queries.ask(query, listener, done))
   }
 
@@ -221,7 +230,8 @@ class Pool implements GossipPool {
     })
   }
 
-  manageKeys(task: KeyTask): Promise<KeyReport> {
+  async manageKeys(task: KeyTask): Promise<KeyReport> {
+    await this.whole.wait()
     return manageKeys(this, task, this.#ring)
   }
 
@@ -335,6 +345,7 @@ class Pool implements GossipPool {
     }
     this.#known?.recordClocks(this.#core.serf.clocks())
     this.#scheduleWake()
+    this.whole.update()
   }
 
   #carryOut({ packets, frames, pings, exchanges, events, userEvents }: Effects): void {
@@ -342,7 +353,7 @@ class Pool implements GossipPool {
     // The member closes the connection without an answer.
     for (const each of frames) this.#streams.ask(each.to, each).catch(() => {})
     for (const ping of pings) void this.#pingByStream(ping)
-    for (const { to, join } of exchanges) void this.#exchanges.exchange(to, join)
+    for (const exchange of exchanges) void this.#exchanges.carryOut(exchange)
     for (const event of events) {
       this.#known?.record(event)
       if (event.kind === 'join' && event.member.name !== this.#settings.name) this.#keepRing()
@@ -384,11 +395,16 @@ class Pool implements GossipPool {
     })
   }
 
-  #answer(from: Address, frame: Frame, ourState: (join: boolean) => Buffer): Buffer | undefined {
+  #answer(from: Address, frame: Frame, ourState: (join: boolean) => Buffer): Reply | Promise<Reply> {
     switch (frame.kind) {
       case 'pushPull': {
+        if (!this.#core.canAnswer(frame.body))
+          return this.whole.wait().then(
+            () => this.#answer(from, frame, this.#answers.reserve()),
+            ({ message }: Error) => encodeError(message),
+          )
         // Encode our state before theirs is merged into it.
-        const state = ourState(frame.body.join)
+        const state = this.#core.shortAnswer(frame.body) ?? ourState(frame.body.join)
         this.#input(() => this.#merge(from, frame))
         return state
       }
@@ -435,6 +451,7 @@ class Pool implements GossipPool {
       onRejoin: this.#settings.onRejoin,
       announce: () => this.#input(() => this.#core.serf.announceJoin()),
       members: () => this.members(),
+      whole: this.whole,
       isStopped: () => Boolean(this.#stopping),
     })
   }

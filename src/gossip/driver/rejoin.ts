@@ -1,7 +1,7 @@
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
 import { shuffle, type Random } from '../../base/random.ts'
-import type { JoinAnswer, PoolMember, PoolSettings } from '../ports.ts'
+import type { JoinAnswer, PoolMember, PoolSettings, WholePool } from '../ports.ts'
 
 interface RejoinParts {
   readonly clock: Clock
@@ -14,6 +14,7 @@ interface RejoinParts {
   readonly onRejoin: PoolSettings['onRejoin']
   readonly announce: () => void
   readonly members: () => readonly PoolMember[]
+  readonly whole: WholePool
   readonly isStopped: () => boolean
 }
 
@@ -31,7 +32,7 @@ const unknownMax = 64
  */
 export async function rejoin(
   others: (readonly [name: string, address: string])[],
-  { clock, random, log, join, onRejoin, announce, members, isStopped }: RejoinParts,
+  { clock, random, log, join, onRejoin, announce, members, whole, isStopped }: RejoinParts,
 ): Promise<void> {
   let isJoined = false
   const ask = async (address: string): Promise<void> => {
@@ -59,6 +60,11 @@ export async function rejoin(
     // The members may have moved, and contacted us.
     if (members().length > 1) return
     return log.warn('none of the known members responded', { asked: others.length })
+  }
+  // A short answer lacks nearly all of them.
+  if (!whole.isKnown()) {
+    const fetched = Promise.withResolvers<void>()
+    await fetched.promise.finally(whole.onKnown(fetched.resolve))
   }
   const known = new Set(members().map(({ name }) => name))
   const unknown = others.filter(([name]) => !known.has(name)).slice(0, unknownMax)

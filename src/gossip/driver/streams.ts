@@ -14,6 +14,9 @@ const incomingBytesMax = 64 * 1_024 * 1_024
 /** Longer than a probe, or the state of a small pool. */
 const shortBytesMax = 8 * 1_024
 
+/** Undefined closes the connection without a reply. A promise of it must not reject. */
+export type Reply = Buffer | undefined
+
 export class Streams {
   readonly #clock: Clock
   readonly #envelope: Envelope
@@ -57,10 +60,10 @@ export class Streams {
     })
   }
 
-  /** Reads one frame. `answer` returns the reply, or undefined to close the connection without one. */
+  /** Reads one frame, and sends the reply of `answer`. */
   serve(
     socket: Socket,
-    { answer, timeoutMs }: { answer: (frame: Frame) => Buffer | undefined; timeoutMs: number },
+    { answer, timeoutMs }: { answer: (frame: Frame) => Reply | Promise<Reply>; timeoutMs: number },
   ): void {
     if (this.#incoming >= incomingMax || !descriptors.admit(socket, 'gossip')) return void socket.destroy()
     this.#incoming += 1
@@ -79,12 +82,16 @@ export class Streams {
       this.#incomingBytes -= bytes
       stopWaiting()
     })
-    this.#readRequest(socket, (frame) => {
-      const reply = answer(frame)
-      if (!reply) return void socket.destroy()
+    const send = (reply: Reply): void => {
+      if (!reply || socket.destroyed) return void socket.destroy()
       socket.end(this.#envelope.wrapAnswer(reply))
       // What the kernel has not taken stays in memory until the peer reads.
       if (socket.writableLength > 0) count(reply)
+    }
+    this.#readRequest(socket, (frame) => {
+      const reply = answer(frame)
+      if (reply instanceof Promise) void reply.then(send)
+      else send(reply)
     })
   }
 

@@ -9,9 +9,11 @@ import {
   encodeTyped,
   field,
   list,
+  optional,
   struct,
   text,
   uint16,
+  uint32,
   uint53,
   uint8,
   attempt,
@@ -92,11 +94,17 @@ const sharedState = struct({
   eventLTime: field('EventLTime', uint53),
   events: field('Events', list(eventSlot)),
   queryLTime: field('QueryLTime', uint53),
+  /** Only in Proconsul: the sender can complete a state that has `partOf`. */
+  acceptsPart: optional('AcceptsPart', boolean),
+  /** Only in Proconsul: this state lacks members, and the pool has so many live ones. */
+  partOf: optional('PartOf', uint32),
 })
 export type SharedState = Of<typeof sharedState>
+/** Serf and older releases skip these fields. */
+export type ShortJoinFields = Partial<Pick<SharedState, 'acceptsPart' | 'partOf'>>
 
-export function encodeSharedState(state: SharedState): Buffer {
-  return encodeTyped(serfType.pushPull, sharedState, state)
+export function encodeSharedState(state: Omit<SharedState, keyof ShortJoinFields> & ShortJoinFields): Buffer {
+  return encodeTyped(serfType.pushPull, sharedState, { ...sharedState.zero, ...state })
 }
 
 export function decodeSharedState(payload: Buffer): SharedState | undefined {

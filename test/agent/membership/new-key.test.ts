@@ -92,6 +92,18 @@ test('an agent that restarts goes on waiting, and does not take an empty pool fo
   restarted.stop()
 })
 
+test('the members of a short answer are not taken for all', async () => {
+  const { ring, readBy, pool } = await reloadedWith(newKey)
+  pool.hasWholePool = false
+  readBy(newKey)
+  await ring.idle()
+  expect(ring.texts()).toEqual([oldKey, newKey])
+  pool.hasWholePool = true
+  pool.fetched.notify()
+  await ring.idle()
+  expect(ring.texts()).toEqual([newKey, oldKey])
+})
+
 test('the wait ends when the operator uses the fingerprint', async () => {
   const { ring, clock } = await reloadedWith(newKey)
   await ring.use(Buffer.from(ring.withheld().get(newKey) ?? ''))

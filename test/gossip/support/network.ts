@@ -195,11 +195,14 @@ export class Network {
   /** TCP loses nothing, and a dead host refuses the connection. */
   #exchange(from: Host, to: Host, join: boolean): string | undefined {
     if (to.state !== 'up' || from.state !== 'up') return 'refused'
-    const [request, answer] = [from.core.localState(join), to.core.localState(join)]
+    const request = from.core.request(to.address, join)
+    const theirs = readState(request)
+    if (!to.core.canAnswer(theirs)) return 'it lacks the whole pool'
+    const answer = to.core.shortAnswer(theirs) ?? to.core.localState(join)
     from.wakeAtMs = to.wakeAtMs = 0
     this.traffic.exchanges += 1
     this.traffic.exchangeBytes += request.length + answer.length
-    to.core.merge(readState(request), false)
+    to.core.merge(theirs, false)
     return from.core.merge(readState(answer), true, to.address)
   }
 
@@ -218,7 +221,7 @@ function asAlive(node: NodeState): NodeState {
   return { ...node, state: peerStates.indexOf('alive'), incarnation: 1 }
 }
 
-function readState(stream: Buffer): PushPull {
+export function readState(stream: Buffer): PushPull {
   const frame = new FrameReader().push(stream)
   if (frame?.kind !== 'pushPull') throw new Error(`a member sent ${frame?.kind} instead of its state`)
   return frame.body

@@ -32,6 +32,8 @@ describe.each([1, 7, 100, 100_000])('in pieces of %i bytes', (pieceBytes) => {
       leftMembers: [],
       statusLTimes: new Map([['n2', 0]]),
       events: [],
+      acceptsPart: false,
+      partOf: 0,
     })
   })
 

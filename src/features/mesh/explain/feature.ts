@@ -43,7 +43,10 @@ function openExplanations({ config, tools }: AgentBasics): FeatureOnAgent {
     handlers: () =>
       routes.map((route) => [
         route,
-        async (call) => route.handler(await import('./handlers.ts'))(context, call),
+        async (call) => {
+          await pool?.whole.wait()
+          return route.handler(await import('./handlers.ts'))(context, call)
+        },
       ]),
     start(agent) {
       pool = agent.pool
