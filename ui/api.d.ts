@@ -1559,7 +1559,7 @@ export interface Endpoints {
       filter?: string
     }
     body: undefined
-    /** As this agent sees them. */
+    /** As this agent sees them. Just after joining a large pool, it waits up to 5 s for them, and then fails with 503. */
     response: Member[]
   }
   /** Join a cluster */

@@ -137,7 +137,10 @@ export const agent: Topic = {
     operation('listMembers', 'GET /v1/agent/members', 'List members', {
       needs: seesNodes,
       parameters: { ...wan, 'segment?': 'Empty or `_all`.', ...filter },
-      returns: list(member, 'As this agent sees them.'),
+      returns: list(
+        member,
+        'As this agent sees them. Just after joining a large pool, it waits up to 5 s for them, and then fails with 503.',
+      ),
       headers: { 'X-Proconsul-Poll-Ms': 'In a large pool: the least time to wait before asking again.' },
     }),
     operation('join', 'PUT /v1/agent/join/{address}', 'Join a cluster', {
