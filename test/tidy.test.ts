@@ -228,6 +228,19 @@ test('the web UI imports only key plans and namespace names from src/, which nee
   expect([...used].filter((file) => wrong.test(read(file)))).toEqual([])
 })
 
+function cyclesIn(imports: ReadonlyMap<string, readonly string[]>): string[] {
+  const done = new Set<string>()
+  const cycles: string[] = []
+  const visit = (file: string, path: readonly string[]): void => {
+    if (path.includes(file)) cycles.push([...path.slice(path.indexOf(file)), file].join(' > '))
+    if (done.has(file) || path.includes(file)) return
+    for (const target of imports.get(file) ?? []) visit(target, [...path, file])
+    done.add(file)
+  }
+  for (const file of imports.keys()) visit(file, [])
+  return cycles
+}
+
 test('no file imports itself through others, except for types', () => {
   const values = new Map(
     sources.map((file) => {
@@ -238,16 +251,14 @@ test('no file imports itself through others, except for types', () => {
       return [file, names] as const
     }),
   )
-  const done = new Set<string>()
-  const cycles: string[] = []
-  const visit = (file: string, path: readonly string[]): void => {
-    if (path.includes(file)) cycles.push([...path.slice(path.indexOf(file)), file].join(' > '))
-    if (done.has(file) || path.includes(file)) return
-    for (const target of values.get(file) ?? []) visit(target, [...path, file])
-    done.add(file)
-  }
-  for (const file of sources) visit(file, [])
-  expect(cycles).toEqual([])
+  expect(cyclesIn(values)).toEqual([])
+})
+
+test('the files of peering form no cycle, not even through types or lazy imports', () => {
+  const files = sources.filter((file) => file.startsWith('src/features/peering/'))
+  const imports = new Map(files.map((file) => [file, importsOf(file)]))
+  expect(imports.get('src/features/peering/link/hub.ts')).toContain('src/features/peering/link/acceptor.ts')
+  expect(cyclesIn(imports)).toEqual([])
 })
 
 test('pure folders import nothing from node: but types and a checksum', () => {

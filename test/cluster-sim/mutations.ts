@@ -316,8 +316,8 @@ export const mutations: Readonly<Record<string, Mutation>> = {
   },
   'dialer-gives-up': {
     file: 'src/features/peering/link/dialer.ts',
-    find: `if (outcome.lastedMs > 0) failures.clear()`,
-    replace: `if (outcome.lastedMs > 0) return`,
+    find: `if (outcome.lastedMs !== undefined) this.#failures.clear()`,
+    replace: `if (outcome.lastedMs !== undefined) await new Promise(() => {})`,
     effect: 'A peering stays down after its stream has broken, until the dialer gets another leader.',
   },
   'interval-not-announced': {

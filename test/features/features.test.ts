@@ -67,7 +67,7 @@ test('a server without peerings loads no code for their streams', () => {
   const loaded = ['server', 'tables'].flatMap((name) => loadedWith(`src/features/peering/${name}.ts`))
   expect(loaded).toContain('src/features/peering/link/links.ts')
   const forStreams =
-    /peering\/(link\/(session|dialer|acceptor|importer|exporter)|transport\/|protocol\/(messages|channel))/
+    /peering\/(link\/(session|connect|exchange|dialer|acceptor|importer|exporter)|transport\/|protocol\/(messages|channel))/
   expect(loaded.filter((file) => forStreams.test(file) || file === 'src/rpc/certificate.ts')).toEqual([])
 })
 

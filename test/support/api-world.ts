@@ -31,10 +31,9 @@ import { meshGatewayHandlers } from '../../src/features/mesh/mesh-gateways/serve
 import { notificationHandlers } from '../../src/features/notifications/server.ts'
 import { webUiHandlers } from '../../src/features/web-ui/server.ts'
 import { overrideHandlers } from '../../src/features/overrides/server.ts'
-import type { ServerPorts } from '../../src/features/feature.ts'
 import * as peeringHandlers from '../../src/features/peering/api/handlers.ts'
 import type { Hub } from '../../src/features/peering/link/hub.ts'
-import { Links } from '../../src/features/peering/link/links.ts'
+import { PeeringStore } from '../../src/features/peering/link/store.ts'
 import { peerReadHandlers } from '../../src/features/peering/reads/handlers.ts'
 import { peeringRoutes } from '../../src/features/peering/routes.ts'
 import { queryHandlers } from '../../src/features/queries/api.ts'
@@ -100,8 +99,9 @@ function consumersWithoutPool(clock: ManualClock): Handlers<RegistryContext> {
 /** The routes check permissions, and then answer as a server with `peering.enabled = false` does. */
 const peeringWithoutLinks: Handlers<RegistryContext> = (core) => {
   const hub = { isEnabled: false, count: () => 0 } as unknown as Hub
-  const links = new Links({ registry: core.registry } as ServerPorts, hub)
-  return bindFeatureRoutes(peeringRoutes, peeringHandlers, { ...core, links, hub })
+  const peerings = new PeeringStore({ registry: core.registry, usesExportsEntry: true })
+  const [links, diagnosis] = [{ linkOf: () => undefined }, { causeOf: () => undefined }]
+  return bindFeatureRoutes(peeringRoutes, peeringHandlers, { ...core, peerings, links, diagnosis, hub })
 }
 
 export interface RegistryWorld {

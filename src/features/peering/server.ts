@@ -4,24 +4,26 @@ import { stopAll } from '../../base/stop.ts'
 import type { FeatureOnServer, ServerPorts } from '../feature.ts'
 import * as handlers from './api/handlers.ts'
 import { refusingOlderAgents } from './api/older-agents.ts'
-import { conditionsOf } from './link/conditions.ts'
-import { Hub } from './link/hub.ts'
-import { Links } from './link/links.ts'
+import type { Hub } from './link/hub.ts'
 import { sweepTask } from './link/sweep.ts'
+import { openHub, openLinks } from './link/wiring.ts'
 import { peerReadHandlers } from './reads/handlers.ts'
 import { peeringRoutes } from './routes.ts'
 
-export const share = (ports: ServerPorts): Hub => new Hub(ports)
+export const share = (ports: ServerPorts): Hub => openHub(ports)
 
 export async function open(ports: ServerPorts, hub: Hub): Promise<FeatureOnServer> {
-  const links = new Links(ports, hub)
-  ports.conditions.add(() => conditionsOf(links))
+  const namespace = openLinks(ports, hub)
+  const { peerings, links, diagnosis } = namespace
+  ports.conditions.add(() => diagnosis.conditions())
   return {
     handlers: (core) => [
-      ...bindFeatureRoutes(peeringRoutes, handlers, { ...core, links, hub }).map(refusingOlderAgents(hub)),
+      ...bindFeatureRoutes(peeringRoutes, handlers, { ...core, peerings, links, diagnosis, hub }).map(
+        refusingOlderAgents(hub),
+      ),
       ...peerReadHandlers(ports.namespaces)(core),
     ],
-    whileServer: ({ pool }) => hub.add(links, pool),
+    whileServer: ({ pool }) => hub.add(namespace, pool),
     whileLeader: (repeat) => stopAll([repeat(sweepTask(ports.registry)), links.lead(repeat)]),
   }
 }

@@ -12,11 +12,11 @@ import { Leader } from './world.ts'
 function acceptor(tokenExpiresMs = 0) {
   // Without a port, the test provides the calls.
   const leader = new Leader('-hcl=ports { peering = -1 }')
-  const { registry, hub, links } = leader
+  const { registry, hub, namespace } = leader
   const secrets = { activeHash: registry.hashOf('old'), tokenHash: registry.hashOf('token'), tokenExpiresMs }
   const { id: peerId } = leader.accept('east', secrets).lead().peering()
   const pool = { self: () => ({ status: 'left', tags: {} }), member: () => undefined }
-  hub.add(links, pool as unknown as GossipPool)
+  hub.add(namespace, pool as unknown as GossipPool)
   onTestFinished(() => leader.stop())
   async function call(method: string, message: Buffer) {
     const [near, far] = duplexPair()
@@ -24,8 +24,8 @@ function acceptor(tokenExpiresMs = 0) {
     const close = (given: CallStatus): void => void (status = given)
     serveCall(
       { stream: near, method, serverName: serverNameOf(peerId), status: () => undefined, admit() {}, close },
+      { onAdmitted() {} },
       hub,
-      () => {},
     )
     const channel = new Channel({ stream: far, status: () => undefined, close() {} })
     channel.send(message)

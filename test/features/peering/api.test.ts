@@ -34,9 +34,10 @@ function withoutDialing<Reply>(reply: Promise<Reply>): Promise<Reply> {
 
 function world({ rules, flags = [] }: { rules?: string; flags?: string[] } = {}) {
   const leader = new Leader(...flags)
-  const { links, hub, registry } = leader
+  const { namespace, hub, registry } = leader
+  const { peerings, links, diagnosis } = namespace
   const parts = {
-    ...links.ports.tools,
+    ...leader.ports.tools,
     registry,
     namespaces: registry.namespaces,
     addressOwnerAt: () => undefined,
@@ -46,7 +47,9 @@ function world({ rules, flags = [] }: { rules?: string; flags?: string[] } = {})
   } as const
   const features: Parameters<typeof createRegistryApi>[0]['features'] = [
     (core) =>
-      bindFeatureRoutes(peeringRoutes, handlers, { ...core, links, hub }).map(refusingOlderAgents(hub)),
+      bindFeatureRoutes(peeringRoutes, handlers, { ...core, peerings, links, diagnosis, hub }).map(
+        refusingOlderAgents(hub),
+      ),
   ]
   const api = classified(createRegistryApi({ ...parts, features }, apiConfig))
   const send = (

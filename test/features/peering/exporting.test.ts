@@ -1,7 +1,7 @@
 /** What the leader sends to a peer. */
 import { afterEach, expect, test } from 'vitest'
 import { exportMessage } from '../../../src/features/peering/core/export-message.ts'
-import { Links } from '../../../src/features/peering/link/links.ts'
+import { openLinks } from '../../../src/features/peering/link/wiring.ts'
 import { decode, instancesIn, resourceTypes } from '../../../src/features/peering/protocol/messages.ts'
 import { configEntry } from '../../../src/features/mesh/entries/entry.ts'
 import { runSteps } from '../../../src/base/steps.ts'
@@ -186,8 +186,8 @@ test("the entry adds to a peering's own list, but only where it applies", () => 
   ].map(([Name, Peer]) => ({ Name, Consumers: [{ Peer }] }))
   const put = configEntry.fromJson({ Kind: 'exported-services', Name: 'default', Services })
   leader.registry.apply({ type: 'change-entries', changes: [{ put }], countMax: 10 } as Command)
-  const { links, hub } = leader
-  const namesWith = (ports: object) => new Links({ ...links.ports, ...ports }, hub).exportsOf('east').names
+  const namesWith = (ports: object) =>
+    openLinks({ ...leader.ports, ...ports }, leader.hub).peerings.exportsOf('east').names
   const inDev = { registry: { state: leader.registry.state, namespace: 'dev' } }
   expect([{}, { replicator: {} }, inDev].map(namesWith)).toEqual([
     ['Both', 'entry', 'own'],

@@ -198,8 +198,8 @@ test('a half stays, as terminated, if only its other half is deleted', () => {
 })
 
 test('a namespace that is created again before the leader looks is not the other half', () => {
-  const { registry, links } = new Leader().accept('east', { pairedNamespace: 'dev' })
+  const { registry, namespace } = new Leader().accept('east', { pairedNamespace: 'dev' })
   registry.apply(creation('dev'))
   const namespaces = { ...registry.namespaces, others: () => new Map([['dev', new Leader().registry]]) }
-  expect(fateOfPair(namespaces, links.get('east') as Peering)).toBe('delete')
+  expect(fateOfPair(namespaces, namespace.peerings.get('east') as Peering)).toBe('delete')
 })

@@ -9,12 +9,12 @@ import { stopAll } from '../../../src/base/stop.ts'
 import { loadConfig } from '../../../src/config/load.ts'
 import type { ServerPorts } from '../../../src/features/feature.ts'
 import { schema } from '../../../src/features/features.ts'
-import { conditionsOf } from '../../../src/features/peering/link/conditions.ts'
-import { Hub } from '../../../src/features/peering/link/hub.ts'
+import type { Hub } from '../../../src/features/peering/link/hub.ts'
 import type { Link } from '../../../src/features/peering/link/link.ts'
-import { Links } from '../../../src/features/peering/link/links.ts'
+import type { Links } from '../../../src/features/peering/link/links.ts'
 import { Session } from '../../../src/features/peering/link/session.ts'
 import { sweepTask } from '../../../src/features/peering/link/sweep.ts'
+import { openHub, openLinks, type NamespaceLinks } from '../../../src/features/peering/link/wiring.ts'
 import { Channel, messageBytesMax } from '../../../src/features/peering/protocol/channel.ts'
 import { decode, encode } from '../../../src/features/peering/protocol/messages.ts'
 import type { CallStatus } from '../../../src/features/peering/protocol/peer-error.ts'
@@ -31,6 +31,8 @@ const host = { name: 'n1', addresses: [{ on: 'eth0', ip: '10.0.0.4' }] }
 export class Leader {
   readonly clock = new ManualClock()
   readonly registry = new LocalRegistry()
+  readonly ports: ServerPorts
+  readonly namespace: NamespaceLinks
   readonly links: Links
   readonly hub: Hub
   quotaBytes = Infinity
@@ -43,15 +45,16 @@ export class Leader {
     registry.newId = randomUUID
     registry.apply({ type: 'raise-format-level', level: gates.peering })
     const usageOf = () => ({ state: registry.state, usedBytes: 0, limitBytes: this.quotaBytes })
-    const ports = {
+    this.ports = {
       config,
       registry,
       namespaces: { ...registry.namespaces, usageOf },
       tools: { clock, log: silentLogger, metrics: silentMetrics, random: seededRandom(1) },
       conditions: { add() {} },
     } as unknown as ServerPorts
-    this.hub = new Hub(ports)
-    this.links = new Links(ports, this.hub)
+    this.hub = openHub(this.ports)
+    this.namespace = openLinks(this.ports, this.hub)
+    this.links = this.namespace.links
   }
 
   /** Also after an election. */
@@ -80,7 +83,7 @@ export class Leader {
   }
 
   peering(name = 'east'): Peering {
-    return this.links.get(name) as Peering
+    return this.namespace.peerings.get(name) as Peering
   }
 
   update(patch: PeeringPatch, name = 'east'): void {
@@ -103,7 +106,9 @@ export class Leader {
   }
 
   conditions(): Record<string, string> {
-    return Object.fromEntries(conditionsOf(this.links).map(({ code, message }) => [code, message]))
+    return Object.fromEntries(
+      this.namespace.diagnosis.conditions().map(({ code, message }) => [code, message]),
+    )
   }
 
   connect({ name = 'east', reads = true } = {}): FarEnd {
@@ -119,7 +124,7 @@ export class Leader {
     const peering = this.peering(name)
     const link = this.links.openLink(peering) as Link
     const channel = new Channel({ stream: near, status: () => undefined, close })
-    void link.run(new Session({ links: this.links, link, peering, channel }))
+    void link.run(new Session({ link, channel }, this.namespace.sessionPorts))
     if (reads) end.startReading()
     return end
   }

@@ -10,8 +10,14 @@ import { labels, text, texts } from '../../../records/types.ts'
 import type { createCertificate as CreateCertificate } from '../../../rpc/certificate.ts'
 import { metaProblems } from '../../mesh/entries/validation/rules.ts'
 import { addressesMax, decodeToken, encodeToken, isAddress, serverNameOf, type Token } from '../core/token.ts'
-import { isAcceptor, isDialer, withoutRole, type Peering, type PeeringPatch } from '../state/peerings.ts'
-import type { Identity } from '../transport/transport.ts'
+import {
+  isAcceptor,
+  isDialer,
+  withoutRole,
+  type Identity,
+  type Peering,
+  type PeeringPatch,
+} from '../state/peerings.ts'
 import type { PeeringContext } from './context.ts'
 import { requireReconnecting } from './rights.ts'
 import { currentPeering, requireWritable, storePeering } from './store.ts'
@@ -132,7 +138,7 @@ export async function establish(context: PeeringContext, call: Call): Promise<Ap
   requireDialable(context, call, { before: existing, token })
   await requireWritable(context, name)
   const connect = async (): Promise<number | undefined> => {
-    const { exchangeSecret } = await import('../link/dialer.ts')
+    const { exchangeSecret } = await import('../link/exchange.ts')
     const { secret: _spent, ...route } = token
     const dialer = { ...withoutRole, ...route, streamSecret: await exchangeSecret(token, clock) }
     return storePeering(context, name, (before) => {
@@ -149,11 +155,11 @@ export async function establish(context: PeeringContext, call: Call): Promise<Ap
 }
 
 function requireDialable(
-  { registry, links }: PeeringContext,
+  { registry, peerings }: PeeringContext,
   { rights }: Call,
   { before, token }: { readonly before: Peering | undefined; readonly token: Token },
 ): void {
-  if (links.all().some((own) => isAcceptor(own) && own.id === token.peerId)) {
+  if (peerings.all().some((own) => isAcceptor(own) && own.id === token.peerId)) {
     const reason = 'invalid peering token: it is from this namespace of this cluster; use it at the peer'
     throw failure('api.failed', { reason })
   }

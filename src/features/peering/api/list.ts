@@ -9,8 +9,6 @@ import { forEachInSteps } from '../../../base/steps.ts'
 import type { ApiReply } from '../../../ports/request.ts'
 import { metadataTopic } from '../../../state/topics.ts'
 import { addressesOf } from '../core/token.ts'
-import { causeOf } from '../link/conditions.ts'
-import type { Links } from '../link/links.ts'
 import { importTable } from '../state/imports.ts'
 import { hasImports, peeringTable, type Peering } from '../state/peerings.ts'
 import type { PeeringContext } from './context.ts'
@@ -18,22 +16,22 @@ import { seesServiceOfPeering } from './rights.ts'
 import { notFound } from './store.ts'
 
 export async function listPeerings(context: PeeringContext, call: Call): Promise<ApiReply> {
-  const { registry, links } = context
+  const { registry, peerings } = context
   const headers = await waitFor(context, call, registry.state.table(peeringTable).all())
   const rows: object[] = []
   const names = new VisibleNames(call.rights)
-  await forEachInSteps(links.all(), (peering) => rows.push(peeringJson(links, peering, names)))
+  await forEachInSteps(peerings.all(), (peering) => rows.push(peeringJson(context, peering, names)))
   return jsonReply(rows, 200, { ...headers, ...names.headers })
 }
 
 export async function readPeering(context: PeeringContext, call: Call): Promise<ApiReply> {
-  const { registry, links } = context
+  const { registry, peerings } = context
   if (call.rest === '') throw badRequest('Must specify a name to fetch.')
   const headers = await waitFor(context, call, registry.state.table(peeringTable).get(call.rest))
-  const peering = links.get(call.rest)
+  const peering = peerings.get(call.rest)
   if (!peering) throw notFound(call.rest)
   const names = new VisibleNames(call.rights)
-  const json = peeringJson(links, peering, names)
+  const json = peeringJson(context, peering, names)
   return jsonReply(json, 200, { ...headers, ...names.headers })
 }
 
@@ -73,7 +71,8 @@ export async function listImported(context: PeeringContext, call: Call): Promise
 const timeJson = (ms: number | undefined): string | null =>
   ms === undefined ? null : new Date(ms).toISOString()
 
-function peeringJson(links: Links, peering: Peering, names: VisibleNames): object {
+function peeringJson(context: PeeringContext, peering: Peering, names: VisibleNames): object {
+  const { peerings, links, diagnosis } = context
   const link = links.linkOf(peering)
   return {
     ID: peering.id,
@@ -90,12 +89,12 @@ function peeringJson(links: Links, peering: Peering, names: VisibleNames): objec
     SharedNames: names.among(peering.sharedNames),
     Exports: names.among(peering.exports),
     StreamStatus: {
-      ImportedServices: orNull(names.among(link?.session?.importer.names ?? storedNames(links, peering))),
-      ExportedServices: orNull(names.among(links.exportsOf(peering.name).names)),
-      LastHeartbeat: timeJson(link?.lastHeartbeatMs),
-      LastReceive: timeJson(link?.lastReceiveMs),
-      LastSend: timeJson(link?.lastSendMs),
-      LastError: causeOf(links, peering),
+      ImportedServices: orNull(names.among(link?.stream?.importedNames ?? storedNames(context, peering))),
+      ExportedServices: orNull(names.among(peerings.exportsOf(peering.name).names)),
+      LastHeartbeat: timeJson(link?.lastMs('heartbeat')),
+      LastReceive: timeJson(link?.lastMs('receive')),
+      LastSend: timeJson(link?.lastMs('send')),
+      LastError: diagnosis.causeOf(peering),
     },
     CreateIndex: peering.createIndex,
     ModifyIndex: peering.modifyIndex,
@@ -107,8 +106,8 @@ function peeringJson(links: Links, peering: Peering, names: VisibleNames): objec
 const orNull = (names: readonly string[]): readonly string[] | null => (names.length > 0 ? names : null)
 
 /** Without a stream, the services that still answer. */
-function storedNames(links: Links, peering: Peering): readonly string[] {
+function storedNames({ registry }: PeeringContext, peering: Peering): readonly string[] {
   if (!hasImports(peering)) return []
-  const rows = links.ports.registry.state.table(importTable).rows().where('peer', peering.name)
+  const rows = registry.state.table(importTable).rows().where('peer', peering.name)
   return [...new Set(rows.map(({ service }) => service.name))].toSorted(compareText)
 }

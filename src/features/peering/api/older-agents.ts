@@ -8,7 +8,7 @@ import { socketHeader } from '../../../ports/route.ts'
 import type { Hub } from '../link/hub.ts'
 
 export const refusingOlderAgents =
-  (hub: Hub) =>
+  (hub: Pick<Hub, 'count'>) =>
   ([route, answer]: BoundRoute): BoundRoute => [
     route,
     (call) => {

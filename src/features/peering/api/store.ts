@@ -11,13 +11,13 @@ export type Decision = Pick<ChangePeering, 'verb' | 'id' | 'patch'>
 
 /** The peering as the confirmed leader has it. */
 export async function currentPeering(
-  { registry, links }: PeeringContext,
+  { registry, peerings }: PeeringContext,
   { request }: Call,
   name: string,
 ): Promise<Peering | undefined> {
   refuseForeign(request, registry.datacenter)
   await registry.readBarrier('default')
-  return links.get(name)
+  return peerings.get(name)
 }
 
 /**
@@ -26,12 +26,12 @@ export async function currentPeering(
  * index of the change, or with undefined if `decide` wants none.
  */
 export async function storePeering(
-  { registry, links }: PeeringContext,
+  { registry, peerings }: PeeringContext,
   name: string,
   decide: (before: Peering | undefined) => Decision | undefined,
 ): Promise<number | undefined> {
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
-    const before = links.get(name)
+    const before = peerings.get(name)
     const decision = decide(before)
     if (!decision) return undefined
     const expected = before ? { modifyIndex: before.modifyIndex } : {}

@@ -1,28 +1,58 @@
 /** Serves the two calls of a dialer. The server name of the TLS handshake selects the peering and its namespace. */
 import type { Socket } from 'node:net'
+import { InvariantViolation } from '../../../base/invariant.ts'
+import type { Registry } from '../../../ports/registry.ts'
 import { leaderMoved } from '../../../server/registry.ts'
 import { explainEnd } from '../core/remedies.ts'
 import { Channel, strangerBytesMax } from '../protocol/channel.ts'
 import { decode, encode, methods } from '../protocol/messages.ts'
 import { excerpt, notLeader, PeerError, statusOf, success } from '../protocol/peer-error.ts'
-import type { Peering } from '../state/peerings.ts'
+import type { Identity, Peering } from '../state/peerings.ts'
 import { acceptCall } from '../transport/grpc.ts'
 import type { IncomingCall } from '../transport/transport.ts'
-import type { Acceptor, Hub } from './hub.ts'
-import { Session } from './session.ts'
+import type { Links } from './links.ts'
+import { Session, type SessionPorts } from './session.ts'
+import type { PeeringStore } from './store.ts'
+
+export interface AcceptingNamespace {
+  readonly registry: Pick<Registry, 'namespace' | 'readBarrier' | 'hashOf' | 'newId' | 'nowMs'>
+  readonly peerings: Pick<PeeringStore, 'get' | 'change'>
+  readonly links: Pick<Links, 'isLeading' | 'openLink'>
+  readonly sessionPorts: SessionPorts
+}
+
+/** The peering that a caller asks for. */
+export interface Callee {
+  readonly namespace: AcceptingNamespace
+  readonly peering: Peering
+  readonly identity: Identity
+}
+
+export interface AcceptorPorts {
+  calleeOf(serverName: string): Callee | undefined
+  leaderAddresses(): readonly string[]
+}
+
+export interface Caller {
+  /** Runs when the caller has presented the secret of a stream. */
+  readonly onAdmitted: () => void
+}
 
 const denied = (): PeerError => new PeerError('denied', 'the secret is wrong')
 
-/** Calls `onAdmitted` when the caller has presented the secret of a stream. */
-export function acceptPeer(socket: Socket, hub: Hub, onAdmitted: () => void): void {
+export function acceptPeer(socket: Socket, ports: AcceptorPorts, onAdmitted: () => void): void {
+  const caller = { onAdmitted }
   acceptCall(socket, {
-    identityOf: (serverName) => hub.acceptorOf(serverName)?.peering,
-    serve: (call) => serveCall(call, hub, onAdmitted),
+    identityOf: (serverName) => ports.calleeOf(serverName)?.identity,
+    serve: (call) => serveCall(call, caller, ports),
   })
 }
 
-export function serveCall(call: IncomingCall, hub: Hub, onAdmitted: () => void): void {
-  serve(call, hub, onAdmitted).catch((error: unknown) => call.close(statusOf(refusalFor(error))))
+export function serveCall(call: IncomingCall, caller: Caller, ports: AcceptorPorts): void {
+  serve(call, caller, ports).catch((error: unknown) => {
+    if (error instanceof InvariantViolation) throw error
+    call.close(statusOf(refusalFor(error)))
+  })
 }
 
 /** Our own errors may name servers and sizes, which are no business of a stranger. */
@@ -31,33 +61,33 @@ function refusalFor(error: unknown): PeerError {
   return leaderMoved(error) ? notLeader() : new PeerError('ended', 'this server cannot write at the moment')
 }
 
-async function serve(call: IncomingCall, hub: Hub, onAdmitted: () => void): Promise<void> {
+async function serve(call: IncomingCall, caller: Caller, ports: AcceptorPorts): Promise<void> {
   if (call.method !== methods.exchange && call.method !== methods.stream)
     throw new PeerError('protocol', 'this port serves only peers')
   const channel = new Channel(call)
   const first = await channel.receive(strangerBytesMax)
-  const { links } = hub.acceptorOf(call.serverName) ?? {}
+  const { namespace } = ports.calleeOf(call.serverName) ?? {}
   // A dialer then tries another address, so a follower forwards nothing.
-  if (!links?.isLeading) throw notLeader(hub.addresses({ isLeader: true })[0])
+  if (!namespace?.links.isLeading) throw notLeader(ports.leaderAddresses()[0])
   // A deposed leader would accept a secret that has been replaced, and refuse its successor.
-  await links.ports.registry.readBarrier('default')
-  const acceptor = hub.acceptorOf(call.serverName)
-  if (!acceptor) throw denied()
+  await namespace.registry.readBarrier('default')
+  const callee = ports.calleeOf(call.serverName)
+  if (!callee) throw denied()
   if (call.method === methods.exchange) {
-    channel.send(encode('SecretReply', { streamSecret: await exchangeSecret(acceptor, first) }))
+    channel.send(encode('SecretReply', { streamSecret: await exchangeSecret(callee, first) }))
     return call.close(success)
   }
-  const peering = await authenticate(acceptor, first)
-  const link = links.openLink(peering)
+  const link = namespace.links.openLink(await authenticate(callee, first))
   if (!link) throw notLeader()
-  onAdmitted()
+  caller.onAdmitted()
   call.admit()
-  link.lastError = explainEnd(await link.run(new Session({ links, link, peering, channel })))
+  const stream = new Session({ link, channel }, namespace.sessionPorts)
+  link.noteFailure(explainEnd(await link.run(stream)))
 }
 
 /** The active secret stays valid until the new one is used, so that a lost reply breaks no working link. */
-async function exchangeSecret({ links, peering }: Acceptor, request: Buffer): Promise<string> {
-  const { registry } = links.ports
+async function exchangeSecret({ namespace, peering }: Callee, request: Buffer): Promise<string> {
+  const { registry, peerings } = namespace
   const { peerId, tokenSecret = '' } = decode('SecretRequest', request)
   const { tokenHash, tokenExpiresMs } = peering
   if (peerId !== peering.id || registry.hashOf(tokenSecret) !== tokenHash) throw denied()
@@ -65,21 +95,22 @@ async function exchangeSecret({ links, peering }: Acceptor, request: Buffer): Pr
     throw new PeerError('denied', 'the token has expired')
   const streamSecret = registry.newId()
   const patch = { tokenHash: '', tokenExpiresMs: 0, pendingHash: registry.hashOf(streamSecret) }
-  if (!(await links.change(peering, patch, { tokenHash }))) throw denied()
+  if (!(await peerings.change(peering, patch, { tokenHash }))) throw denied()
   return streamSecret
 }
 
 /** Resolves with the peering as it is once the presented secret is the active one. */
-async function authenticate({ links, peering }: Acceptor, request: Buffer): Promise<Peering> {
+async function authenticate({ namespace, peering }: Callee, request: Buffer): Promise<Peering> {
+  const { registry, peerings } = namespace
   const { peerId, streamSecret = '', origin } = decode('Frame', request).open ?? {}
-  const hash = links.ports.registry.hashOf(streamSecret)
+  const hash = registry.hashOf(streamSecret)
   if (peerId !== peering.id) throw denied()
   if (hash === peering.pendingHash) {
     const datacenter = excerpt(origin?.datacenter ?? '', 64)
     const patch = { pendingHash: '', activeHash: hash, datacenter, pairedNamespace: '' }
-    await links.change(peering, patch, { pendingHash: hash })
+    await peerings.change(peering, patch, { pendingHash: hash })
   }
-  const current = links.get(peering.name)
+  const current = peerings.get(peering.name)
   if (current?.id !== peering.id || current.activeHash !== hash) throw denied()
   return current
 }

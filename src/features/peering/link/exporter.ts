@@ -1,19 +1,23 @@
 /** Sends each exported service when it has changed and the stream has room. It queues names, never messages. */
 import type { Cancellation } from '../../../base/cancellation.ts'
+import type { Clock } from '../../../base/clock.ts'
 import { counted } from '../../../base/counted.ts'
+import { invariant } from '../../../base/invariant.ts'
 import type { Steps } from '../../../base/steps.ts'
 import type { Stop } from '../../../base/stop.ts'
 import { formatBytes } from '../../../base/syntax/bytes.ts'
 import type { Request } from '../../../gen/peering/Request.ts'
 import type { Resource } from '../../../gen/peering/Resource.ts'
+import type { Registry } from '../../../ports/registry.ts'
 import type { LeaderTask } from '../../../server/leader/task-loop.ts'
 import { sameContent } from '../../../state/tables/same-content.ts'
 import { exportMessage, isSameMessage, type ExportMessage } from '../core/export-message.ts'
+import type { Exports } from '../core/exports.ts'
 import { messageBytesMax, type Channel } from '../protocol/channel.ts'
 import { encode, resourceTypes } from '../protocol/messages.ts'
 import { excerpt } from '../protocol/peer-error.ts'
-import { isAcceptor, isSameLink, type Peering } from '../state/peerings.ts'
-import type { Links } from './links.ts'
+import { isSameLink, roleOf } from '../state/peerings.ts'
+import type { LinkRecord } from './store.ts'
 import { Workload } from './workload.ts'
 
 /** Above this, the next service waits until the peer has read. It is then sent as it is by that time. */
@@ -31,17 +35,24 @@ interface ExportedService {
   nonce?: string
 }
 
-interface ExporterParts {
-  readonly links: Links
-  readonly peering: Peering
-  readonly channel: Channel
+export interface ExporterPorts {
+  readonly registry: Pick<Registry, 'state' | 'datacenter' | 'readBarrier'>
+  readonly clock: Clock
+  readonly exportsOf: (peer: string) => Exports
+  /** Where peers reach our servers. */
+  readonly serverAddresses: () => readonly string[]
+}
+
+interface ExporterParts extends ExporterPorts {
+  readonly record: Pick<LinkRecord, 'opened' | 'current'>
+  readonly channel: Pick<Channel, 'queuedBytes' | 'call'>
   readonly send: (resource: Resource) => void
 }
 
 export class Exporter {
-  /** By service. */
-  readonly problems = new Map<string, string>()
   readonly #parts: ExporterParts
+  /** By service. */
+  readonly #problems = new Map<string, string>()
   readonly #workload: Workload
   readonly #subscribed = new Set<string>()
   readonly #services = new Map<string, ExportedService>()
@@ -58,13 +69,18 @@ export class Exporter {
 
   constructor(parts: ExporterParts) {
     this.#parts = parts
-    this.#workload = new Workload(parts.links.ports.tools.clock)
+    this.#workload = new Workload(parts.clock)
+  }
+
+  get problems(): readonly string[] {
+    return [...this.#problems.values()]
   }
 
   task(): LeaderTask {
-    const { peering, channel } = this.#parts
+    const { record, channel } = this.#parts
+    const sendsAddresses = roleOf(record.opened).kind === 'acceptor'
     return {
-      purpose: `export to the peer ${peering.name}`,
+      purpose: `export to the peer ${record.opened.name}`,
       start: (wake) => {
         this.#wake = wake
         channel.call.stream.on('drain', wake)
@@ -74,10 +90,10 @@ export class Exporter {
         }
       },
       run: async (life) => {
-        if (isAcceptor(peering)) this.#sendAddresses()
+        if (sendsAddresses) this.#sendAddresses()
         await this.#pass(life)
         await this.#workload.rest(life)
-        return isAcceptor(peering) ? addressesIntervalMs : undefined
+        return sendsAddresses ? addressesIntervalMs : undefined
       },
     }
   }
@@ -93,15 +109,15 @@ export class Exporter {
   }
 
   async #pass(life: Cancellation): Promise<void> {
-    const { links, channel, peering } = this.#parts
+    const { record, registry, channel } = this.#parts
     const isSubscribed =
       this.#subscribed.has(resourceTypes.list) && this.#subscribed.has(resourceTypes.service)
     const hasRoom = (): boolean => channel.queuedBytes <= queuedBytesMax
     if (!isSubscribed || !hasRoom() || (!this.#isListDue && this.#due.size === 0)) return
     // A deposed leader may lack an export or an instance, and the peer would delete it.
-    await links.ports.registry.readBarrier('default')
+    await registry.readBarrier('default')
     // The stream outlives its peering for a moment. A new one of that name may have other exports, for another peer.
-    if (life.cancelled || !isSameLink(peering, links.get(peering.name))) return
+    if (life.cancelled || !isSameLink(record.opened, record.current())) return
     if (this.#isListDue) this.#sendList()
     // A copy, so that a service that keeps changing cannot keep the pass from ending.
     for (const name of Array.from(this.#due)) {
@@ -113,10 +129,10 @@ export class Exporter {
   }
 
   #sendList(): void {
-    const { links, peering } = this.#parts
-    const { names, topics } = links.exportsOf(peering.name)
+    const { record, registry, exportsOf } = this.#parts
+    const { names, topics } = exportsOf(record.opened.name)
     this.#isListDue = false
-    this.#unwatchList = links.ports.registry.state.watch(topics, () => {
+    this.#unwatchList = registry.state.watch(topics, () => {
       this.#isListDue = true
       this.#wake()
     })
@@ -132,7 +148,7 @@ export class Exporter {
       if (names.has(name)) continue
       unwatch()
       this.#nonces.delete(nonce)
-      for (const byName of [this.#services, this.#due, this.problems]) byName.delete(name)
+      for (const byName of [this.#services, this.#due, this.#problems]) byName.delete(name)
     }
     for (const name of names.difference(this.#services)) {
       this.#services.set(name, { unwatch: () => {} })
@@ -141,8 +157,9 @@ export class Exporter {
   }
 
   *#sendService(name: string, life: Cancellation): Steps<void> {
-    const { state, datacenter } = this.#parts.links.ports.registry
-    const service = this.#services.get(name) as ExportedService
+    const { state, datacenter } = this.#parts.registry
+    const service = this.#services.get(name)
+    invariant(service, 'only an exported service is due')
     const query = state.instances(name)
     yield* query.prepare?.() ?? []
     if (life.cancelled) return
@@ -158,7 +175,7 @@ export class Exporter {
     service.sent = message
     service.nonce = this.#send(resourceTypes.service, name, Buffer.concat(message.parts))
     this.#nonces.set(service.nonce, name)
-    this.problems.delete(name)
+    this.#problems.delete(name)
     if (message.omitted > 0) {
       const limit = `a message has at most ${formatBytes(messageBytesMax)}`
       this.#noteProblem(name, `${counted(message.omitted, 'instance')} left out, because ${limit}`)
@@ -167,7 +184,7 @@ export class Exporter {
 
   #sendAddresses(): void {
     if (!this.#subscribed.has(resourceTypes.addresses)) return
-    const addresses = this.#parts.links.hub.addresses()
+    const addresses = this.#parts.serverAddresses()
     if (addresses.length === 0 || sameContent(addresses, this.#sentAddresses)) return
     this.#send(resourceTypes.addresses, 'server-addrs', encode('Names', { names: [...addresses] }))
     this.#sentAddresses = addresses
@@ -181,6 +198,6 @@ export class Exporter {
   }
 
   #noteProblem(name: string, problem: string): void {
-    this.problems.set(name, `export of ${excerpt(name, 64)}: ${problem}`)
+    this.#problems.set(name, `export of ${excerpt(name, 64)}: ${problem}`)
   }
 }

@@ -1,28 +1,34 @@
 /** Reports the gauges of `metrics.ts` for the peerings of all namespaces. */
 import type { LabelledValue, Metrics } from '../../../base/metrics.ts'
 import type { Peering } from '../state/peerings.ts'
-import type { Links } from './links.ts'
+import type { PeeringStore } from './store.ts'
 
-type ValueOf = (peering: Peering, links: Links) => number | undefined
+interface MeasuredNamespace {
+  readonly registry: { readonly namespace?: string }
+  readonly peerings: Pick<PeeringStore, 'all' | 'exportsOf'>
+  readonly links: { readonly isLeading: boolean }
+}
 
-export function measurePeerings(metrics: Metrics, namespaces: Iterable<Links>): void {
-  const valuesOf = (links: Links, valueOf: ValueOf): readonly LabelledValue[] =>
-    links.all().flatMap((peering) => {
-      const { namespace } = links.ports.registry
+type ValueOf = (peering: Peering, peerings: MeasuredNamespace['peerings']) => number | undefined
+
+export function measurePeerings(metrics: Metrics, namespaces: Iterable<MeasuredNamespace>): void {
+  const valuesOf = ({ registry, peerings }: MeasuredNamespace, valueOf: ValueOf): readonly LabelledValue[] =>
+    peerings.all().flatMap((peering) => {
+      const { namespace } = registry
       const labels = {
         peer_name: peering.name,
         peer_id: peering.id,
         ...(namespace && { namespace }),
       }
-      const value = valueOf(peering, links)
+      const value = valueOf(peering, peerings)
       return value === undefined ? [] : [{ labels, value }]
     })
   const reader = (valueOf: ValueOf) => (): readonly LabelledValue[] =>
-    [...namespaces].flatMap((links) => (links.isLeading ? valuesOf(links, valueOf) : []))
+    [...namespaces].flatMap((each) => (each.links.isLeading ? valuesOf(each, valueOf) : []))
   metrics.labelledGauge('peering.healthy', reader(healthOf))
   metrics.labelledGauge(
     'peering.exported_services',
-    reader(({ name }, links) => links.exportsOf(name).names.length),
+    reader(({ name }, peerings) => peerings.exportsOf(name).names.length),
   )
 }
 

@@ -1,65 +1,83 @@
 /** What the namespaces of a server share: the settings, the port, and the limit on peerings. */
 import { publishTag } from '../../../agent/membership/tags.ts'
+import type { Clock } from '../../../base/clock.ts'
+import type { Condition } from '../../../base/condition.ts'
 import { badRequest } from '../../../base/failure.ts'
-import { formatAddress, parseAddress } from '../../../base/net/address.ts'
+import { formatAddress, parseAddress, type Address } from '../../../base/net/address.ts'
 import type { Stop } from '../../../base/stop.ts'
-import { settingsOf } from '../../../config/feature-settings.ts'
 import type { GossipPool } from '../../../gossip/index.ts'
 import type { Namespaces } from '../../../ports/namespaces.ts'
-import type { ServerPorts } from '../../feature.ts'
 import { serverNameOf } from '../core/token.ts'
-import { defaultPort, peeringSettings } from '../settings.ts'
-import { isAcceptor, peeringTable, type Peering } from '../state/peerings.ts'
-import { measurePeerings } from './gauges.ts'
-import type { Links } from './links.ts'
+import { defaultPort } from '../settings.ts'
+import { roleOf } from '../state/peerings.ts'
+import type { AcceptingNamespace, AcceptorPorts, Callee } from './acceptor.ts'
 import { Listener } from './listener.ts'
 import { countPeerings } from './pairs.ts'
+import type { PeeringStore } from './store.ts'
 
 /** Only a server with another port than the default has this gossip tag. */
 const portTag = 'peering_port'
 const peeringsMax = 256
 
-export interface Acceptor {
-  readonly links: Links
-  readonly peering: Peering
+export interface ServedNamespace extends AcceptingNamespace {
+  readonly peerings: Pick<PeeringStore, 'all' | 'get' | 'change' | 'watch' | 'exportsOf'>
 }
 
-export class Hub {
+interface HubParts {
+  readonly isEnabled: boolean
+  /** Where it listens. */
+  readonly address: Address
+  readonly namespaces: Pick<Namespaces, 'root' | 'others'>
+  readonly clock: Clock
+}
+
+export class Hub implements AcceptorPorts {
   readonly isEnabled: boolean
   /** -1 if this server accepts no peers. */
   readonly port: number
-  readonly #namespaces: Namespaces
+  readonly #namespaces: HubParts['namespaces']
   readonly #listener: Listener
-  readonly #links = new Set<Links>()
+  readonly #served = new Set<ServedNamespace>()
   #pool: GossipPool | undefined
   #creating = 0
 
-  /** The ports are those of `default`. */
-  constructor({ config, namespaces, conditions, tools }: ServerPorts) {
-    const { isEnabled, port } = settingsOf(config, peeringSettings)
+  constructor({ isEnabled, address, namespaces, clock }: HubParts) {
     this.isEnabled = isEnabled
-    this.port = port
+    this.port = address.port
     this.#namespaces = namespaces
-    this.#listener = new Listener({ address: { host: config.bindHost, port }, clock: tools.clock, hub: this })
-    conditions.add(() => this.#listener.conditions())
-    measurePeerings(tools.metrics, this.#links)
+    this.#listener = new Listener({
+      address,
+      clock,
+      loadHandler: async () => {
+        const { acceptPeer } = await import('./acceptor.ts')
+        return (socket, onAdmitted) => acceptPeer(socket, this, onAdmitted)
+      },
+    })
+  }
+
+  /** The set follows `add`. */
+  get served(): ReadonlySet<ServedNamespace> {
+    return this.#served
+  }
+
+  conditions(): readonly Condition[] {
+    return this.#listener.conditions()
   }
 
   /** Accepts the peers of a namespace, until the returned function is called. */
-  add(links: Links, pool: GossipPool): Stop {
-    const { state } = links.ports.registry
+  add(namespace: ServedNamespace, pool: GossipPool): Stop {
     this.#pool = pool
     if (this.port !== defaultPort) publishTag(pool, portTag, String(this.port))
     let unwatch: Stop
     const follow = (): void => {
-      unwatch = state.watch(state.table(peeringTable).all().topics, follow)
+      unwatch = namespace.peerings.watch(follow)
       this.#reviewPort()
     }
-    this.#links.add(links)
+    this.#served.add(namespace)
     follow()
     return () => {
       unwatch()
-      this.#links.delete(links)
+      this.#served.delete(namespace)
       this.#reviewPort()
     }
   }
@@ -83,28 +101,38 @@ export class Hub {
     }
   }
 
-  acceptorOf(serverName: string): Acceptor | undefined {
-    return this.#acceptors().find(({ peering }) => serverNameOf(peering.id) === serverName)
+  calleeOf(serverName: string): Callee | undefined {
+    return this.#callees().find(({ peering }) => serverNameOf(peering.id) === serverName)
   }
 
-  /** Where peers reach the servers of this datacenter, or only the leader. */
-  addresses({ isLeader } = { isLeader: false }): readonly string[] {
+  /** Where peers reach the servers of this datacenter. */
+  addresses(): readonly string[] {
+    return this.#namespaces.root.raft().servers.flatMap((server) => this.#addressesOf(server))
+  }
+
+  /** Empty while there is no leader. */
+  leaderAddresses(): readonly string[] {
     const { servers } = this.#namespaces.root.raft()
-    return servers.flatMap(({ node, address, leader }) => {
-      if (isLeader && !leader) return []
-      const port = Number(this.#pool?.member(node)?.tags[portTag] ?? defaultPort)
-      const host = parseAddress(address, 0)?.host
-      return host && port > 0 ? formatAddress({ host, port }) : []
-    })
+    return servers.filter(({ leader }) => leader).flatMap((server) => this.#addressesOf(server))
   }
 
-  *#acceptors(): Generator<Acceptor> {
-    for (const links of this.#links)
-      for (const peering of links.all()) if (isAcceptor(peering)) yield { links, peering }
+  #addressesOf({ node, address }: { readonly node: string; readonly address: string }): readonly string[] {
+    const port = Number(this.#pool?.member(node)?.tags[portTag] ?? defaultPort)
+    const host = parseAddress(address, 0)?.host
+    return host && port > 0 ? [formatAddress({ host, port })] : []
+  }
+
+  *#callees(): Generator<Callee> {
+    for (const namespace of this.#served)
+      for (const peering of namespace.peerings.all()) {
+        const role = roleOf(peering)
+        if (role.kind === 'acceptor') yield { namespace, peering, identity: role.identity }
+      }
   }
 
   #reviewPort(): void {
-    if (this.isEnabled && this.port > 0 && !this.#acceptors().next().done) this.#listener.open()
+    const isNeeded = this.isEnabled && this.port > 0 && !this.#callees().next().done
+    if (isNeeded) this.#listener.open()
     else this.#listener.close()
   }
 }

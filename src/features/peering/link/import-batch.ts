@@ -16,19 +16,27 @@ const reductions: readonly ((write: RowWrite) => RowWrite | undefined)[] = [
 ]
 
 export class ImportBatch {
-  /** The services whose writes the registry's quota has cut short, with its reason. */
-  readonly refused = new Map<string, string>()
-  /** What the waiting writes will add. */
-  growth = 0
-  readonly #registry: Registry
+  readonly #registry: Pick<Registry, 'write'>
   readonly #peering: PeeringRef
+  readonly #refused = new Map<string, string>()
+  #growth = 0
   #replacementGrowth = 0
   #writes: { readonly service: string; readonly write: RowWrite }[] = []
   #arrived: string[] = []
 
-  constructor(registry: Registry, { name, id }: PeeringRef) {
+  constructor(registry: Pick<Registry, 'write'>, { name, id }: PeeringRef) {
     this.#registry = registry
     this.#peering = { name, id }
+  }
+
+  /** The services whose writes the registry's quota has cut short, with its reason. */
+  get refused(): ReadonlyMap<string, string> {
+    return this.#refused
+  }
+
+  /** What the waiting writes will add. */
+  get growth(): number {
+    return this.#growth
   }
 
   get isFull(): boolean {
@@ -38,7 +46,7 @@ export class ImportBatch {
 
   add(service: string, write: RowWrite): void {
     this.#writes.push({ service, write })
-    this.growth += write.growth
+    this.#growth += write.growth
     if (!write.isAddition) this.#replacementGrowth += write.growth
   }
 
@@ -51,7 +59,7 @@ export class ImportBatch {
     if (this.#writes.length + this.#arrived.length > 0) await this.#writeWhatFits(reductions)
     this.#writes = []
     this.#arrived = []
-    this.growth = this.#replacementGrowth = 0
+    this.#growth = this.#replacementGrowth = 0
   }
 
   /** Resolves when all earlier writes of this leader are applied. */
@@ -66,7 +74,7 @@ export class ImportBatch {
       if (!reduce || !isFailure(error, 'limits.state-quota')) throw error
       this.#writes = this.#writes.flatMap(({ service, write }) => {
         const rest = reduce(write)
-        if (rest !== write) this.refused.set(service, error.message)
+        if (rest !== write) this.#refused.set(service, error.message)
         return rest ? [{ service, write: rest }] : []
       })
       await this.#writeWhatFits(further)

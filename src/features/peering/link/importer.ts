@@ -1,9 +1,10 @@
 /** Stores the difference between what a peer has sent on one stream and its rows. */
 import type { Cancellation } from '../../../base/cancellation.ts'
+import type { Clock } from '../../../base/clock.ts'
 import { counted } from '../../../base/counted.ts'
-import { defaultNamespace } from '../../../base/rules/namespace.ts'
 import type { Steps } from '../../../base/steps.ts'
 import { formatBytes } from '../../../base/syntax/bytes.ts'
+import type { Registry } from '../../../ports/registry.ts'
 import type { LeaderTask } from '../../../server/leader/task-loop.ts'
 import { foldCase } from '../../../state/topics.ts'
 import { recordBytes } from '../../../state/usage/footprint.ts'
@@ -14,40 +15,39 @@ import { Inbox } from '../core/inbox.ts'
 import { decode, resourceTypes } from '../protocol/messages.ts'
 import { excerpt, PeerError } from '../protocol/peer-error.ts'
 import { atPeer, importTable } from '../state/imports.ts'
-import { type Peering } from '../state/peerings.ts'
 import { ImportBatch } from './import-batch.ts'
-import type { Links } from './links.ts'
+import type { ImportQuota } from './quota.ts'
+import type { LinkRecord } from './store.ts'
 import { sweepImports } from './sweep.ts'
 import { Workload } from './workload.ts'
 
-/** The part of a namespace's quota for all of its imports. */
-const quotaShare = 1 / 4
 /** Nothing tells when there is room again. */
 const unfitRetryMs = 5_000
 
-interface ImporterParts {
-  readonly links: Links
-  /** As it was when the stream began. */
-  readonly peering: Peering
+export interface ImporterPorts {
+  readonly registry: Pick<Registry, 'state' | 'namespace' | 'write'>
+  readonly quota: ImportQuota
+  readonly clock: Clock
+  readonly domains: ImportPlace['domains']
+}
+
+interface ImporterParts extends ImporterPorts {
+  readonly record: LinkRecord
   /** Ends the stream. */
   readonly fail: (error: PeerError) => void
 }
 
 export class Importer {
-  /** By service. */
-  readonly problems = new Map<string, string>()
-  /** As the peer spells them. Undefined until its list has arrived. */
-  names: readonly string[] | undefined
-  /** See `StreamView`. */
-  isApplied = false
-  readonly #links: Links
-  readonly #peering: Peering
-  readonly #fail: ImporterParts['fail']
+  readonly #parts: ImporterParts
   readonly #place: ImportPlace
   readonly #workload: Workload
   readonly #inbox = new Inbox()
   readonly #known = new Map<string, KnownInstances>()
   readonly #unfit = new Set<string>()
+  /** By service. */
+  readonly #problems = new Map<string, string>()
+  #names: readonly string[] | undefined
+  #isApplied = false
   #retryAtMs = 0
   /** What this peer's rows take, with the waiting writes. Undefined until a pass needs it. */
   #ownBytes: number | undefined
@@ -56,18 +56,25 @@ export class Importer {
   #comparedAt: number | undefined
   #wake = (): void => {}
 
-  constructor({ links, peering, fail }: ImporterParts) {
-    const { registry, config, tools } = links.ports
-    const domains = [config.dns.domain, config.dns.altDomain].flatMap((each) => each || [])
-    this.#links = links
-    this.#peering = peering
-    this.#fail = fail
-    this.#workload = new Workload(tools.clock)
-    this.#place = {
-      peer: peering.name,
-      namespace: registry.namespace,
-      domains: domains.toSorted((a, b) => b.length - a.length),
-    }
+  constructor(parts: ImporterParts) {
+    const { record, registry, domains, clock } = parts
+    this.#parts = parts
+    this.#workload = new Workload(clock)
+    this.#place = { peer: record.opened.name, namespace: registry.namespace, domains }
+  }
+
+  get problems(): readonly string[] {
+    return [...this.#problems.values()]
+  }
+
+  /** As the peer spells them. Undefined until its list has arrived. */
+  get names(): readonly string[] | undefined {
+    return this.#names
+  }
+
+  /** See `StreamView`. */
+  get isApplied(): boolean {
+    return this.#isApplied
   }
 
   /** A service that the peer has listed, but not sent on this stream. */
@@ -77,7 +84,7 @@ export class Importer {
 
   task(): LeaderTask {
     return {
-      purpose: `import from the peer ${this.#peering.name}`,
+      purpose: `import from the peer ${this.#place.peer}`,
       start: (wake) => {
         this.#wake = wake
         return () => {}
@@ -88,9 +95,9 @@ export class Importer {
         } catch (error) {
           // Nobody knows which writes of a failed pass have taken effect.
           this.#comparedAt = undefined
-          this.isApplied = false
+          this.#isApplied = false
           if (!(error instanceof PeerError)) throw error
-          this.#fail(error)
+          this.#parts.fail(error)
         }
         await this.#workload.rest(life)
         return this.#unfit.size > 0 ? unfitRetryMs : undefined
@@ -111,20 +118,20 @@ export class Importer {
     this.#lastList = content
     const { names = [] } = decode('Names', content)
     this.#inbox.takeList(names)
-    this.names = names.filter((name) => this.#inbox.listed?.has(foldCase(name)))
+    this.#names = names.filter((name) => this.#inbox.listed?.has(foldCase(name)))
   }
 
   async #pass(life: Cancellation): Promise<void> {
     if (!this.#inbox.listed) return
-    const { registry, tools } = this.#links.ports
-    const batch = new ImportBatch(registry, this.#peering)
+    const { record, registry, clock } = this.#parts
+    const batch = new ImportBatch(registry, record.opened)
     this.#ownBytes = undefined
     if (this.#comparedAt !== registry.state.restores) await this.#startOver(batch, life)
-    if (tools.clock.nowMs() >= this.#retryAtMs) {
+    if (clock.nowMs() >= this.#retryAtMs) {
       for (const name of this.#unfit) this.#inbox.due.add(name)
-      this.#retryAtMs = tools.clock.nowMs() + unfitRetryMs - 1
+      this.#retryAtMs = clock.nowMs() + unfitRetryMs - 1
     }
-    const awaited = new Set(this.#links.get(this.#peering.name)?.awaited)
+    const awaited = new Set(record.current()?.awaited)
     // A copy, so that a service that keeps changing cannot keep the pass from ending.
     for (const name of Array.from(this.#inbox.due)) {
       if (life.cancelled) return
@@ -137,34 +144,34 @@ export class Importer {
     await batch.flush()
     for (const [name, reason] of batch.refused) this.#noteUnfit(name, `its changes are refused: ${reason}`)
     // The rows of a service that the peer lists but withholds are as stale as without a stream.
-    this.isApplied ||= this.missing === undefined
+    this.#isApplied ||= this.missing === undefined
   }
 
   /** Makes every service due that has rows, is listed or is awaited. */
   async #startOver(batch: ImportBatch, life: Cancellation): Promise<void> {
-    const { registry } = this.#links.ports
-    const { name: peer } = this.#peering
+    const { record, registry } = this.#parts
     const { restores } = registry.state
     // A write of the previous stream may still be on its way through the log, and would undo what we compare with.
     await batch.barrier()
-    if (this.#links.get(peer)?.isListAwaited) {
-      await sweepImports(registry, peer, life)
+    if (record.current()?.isListAwaited) {
+      await sweepImports(registry, this.#place.peer, life)
       if (life.cancelled) return
       const patch = { isListAwaited: false, awaited: [...(this.#inbox.listed ?? [])] }
-      if (!(await this.#links.changeForLink(this.#peering, patch)))
-        throw new PeerError('ended', 'the peering has changed')
+      if (!(await record.change(patch))) throw new PeerError('ended', 'the peering has changed')
     }
     await this.#workload.run(this.#markStoredServices())
-    for (const name of [...(this.#inbox.listed ?? []), ...(this.#links.get(peer)?.awaited ?? [])])
+    for (const name of [...(this.#inbox.listed ?? []), ...(record.current()?.awaited ?? [])])
       this.#inbox.due.add(name)
     this.#known.clear()
     this.#comparedAt = restores
   }
 
   *#markStoredServices(): Steps<void> {
-    const rows = this.#links.ports.registry.state.table(importTable).rows()
-    for (const { service } of rows.where('peer', this.#peering.name))
-      yield this.#inbox.due.add(foldCase(service.name))
+    const rows = this.#parts.registry.state.table(importTable).rows()
+    for (const { service } of rows.where('peer', this.#place.peer)) {
+      this.#inbox.due.add(foldCase(service.name))
+      yield
+    }
   }
 
   /** Resolves with false if the rows of the service stay as they are, because nothing usable is known about it. */
@@ -181,7 +188,7 @@ export class Importer {
     }
     if (diff.known.size > 0) this.#known.set(name, diff.known)
     else this.#known.delete(name)
-    this.problems.delete(name)
+    this.#problems.delete(name)
     if (diff.skipped > 0)
       this.#noteProblem(name, `${counted(diff.skipped, 'instance')} skipped, the first because ${diff.fault}`)
     if (unfit > 0) {
@@ -192,8 +199,8 @@ export class Importer {
   }
 
   async #diff(name: string, message: Buffer): Promise<ServiceDiff | undefined> {
-    const stored = this.#links.ports.registry.state.table(importTable).rows()
-    const rows = stored.where('service', atPeer(this.#peering.name, name))
+    const stored = this.#parts.registry.state.table(importTable).rows()
+    const rows = stored.where('service', atPeer(this.#place.peer, name))
     try {
       return await this.#workload.run(
         diffService(message, { name, rows, known: this.#known.get(name) }, this.#place),
@@ -210,31 +217,24 @@ export class Importer {
     const isGrowing = diff.added.length + diff.changed.length > 0
     const room = isGrowing ? commonRoom(this.#usage(batch)) : { bytes: 0, reserveBytes: 0 }
     const plan = await this.#workload.run(planImport(diff, room))
-    const peers = plan.unfit > 0 ? this.#links.all().length : 0
+    const peers = plan.unfit > 0 ? this.#parts.quota.peerCount() : 0
     if (peers < 2) return plan
     const ownBytes = (this.#ownBytes ??= batch.growth + (await this.#workload.run(this.#storedBytes())))
     return this.#workload.run(planImport(diff, ownRoom(this.#usage(batch), { ownBytes, peers })))
   }
 
   *#storedBytes(): Steps<number> {
-    const rows = this.#links.ports.registry.state.table(importTable).rows()
+    const rows = this.#parts.registry.state.table(importTable).rows()
     let bytes = 0
-    for (const row of rows.where('peer', this.#peering.name)) yield (bytes += recordBytes(row))
+    for (const row of rows.where('peer', this.#place.peer)) {
+      bytes += recordBytes(row)
+      yield
+    }
     return bytes
   }
 
-  /** As it will be after the waiting writes. */
   #usage(batch: ImportBatch): Usage {
-    const { registry, namespaces } = this.#links.ports
-    const own = namespaces.usageOf(registry.namespace ?? defaultNamespace)
-    const quotas = [own, namespaces.usageOf(defaultNamespace)].flatMap((each) => each ?? [])
-    // Other records may have filled the registry. That must stop additions, but not replacements.
-    const ofRegistry = Math.max(0, Math.min(...quotas.map((each) => each.limitBytes - each.usedBytes)))
-    return {
-      limitBytes: (own?.limitBytes ?? 0) * quotaShare,
-      importedBytes: registry.state.table(importTable).rows().bytes + batch.growth,
-      freeBytes: ofRegistry - batch.growth,
-    }
+    return this.#parts.quota.usageAfter(batch.growth)
   }
 
   #noteUnfit(name: string, problem: string): void {
@@ -244,6 +244,6 @@ export class Importer {
   }
 
   #noteProblem(name: string, problem: string): void {
-    this.problems.set(name, `import of ${excerpt(name, 64)}: ${problem}`)
+    this.#problems.set(name, `import of ${excerpt(name, 64)}: ${problem}`)
   }
 }

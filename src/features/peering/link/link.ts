@@ -1,62 +1,141 @@
-/** What the leader knows about the connection of one peering, across its streams. */
+/** What the leader knows about the connection of one peering, across its streams. Only this class changes it. */
 import { Cancellation } from '../../../base/cancellation.ts'
+import type { Clock } from '../../../base/clock.ts'
+import { invariant } from '../../../base/invariant.ts'
 import type { Repeat } from '../../../server/leader/task-loop.ts'
+import { toleratedMs, type StreamView } from '../core/status.ts'
 import { PeerError } from '../protocol/peer-error.ts'
-import type { Peering } from '../state/peerings.ts'
-import type { Session } from './session.ts'
+import type { LinkRecord } from './store.ts'
+
+export interface StreamStatus {
+  /** Undefined until the peer has accepted the stream. */
+  readonly view: StreamView | undefined
+  /** Undefined while the stream is not applied, and so knows only a part of them. */
+  readonly problems: readonly string[] | undefined
+  /** As the peer spells them. Undefined until its list has arrived. */
+  readonly importedNames: readonly string[] | undefined
+  /** A service that the peer has listed, but not sent on this stream. */
+  readonly missing: string | undefined
+}
+
+export interface Stream extends StreamStatus {
+  /** Resolves with the reason why the stream has ended. */
+  run(repeat: Repeat): Promise<PeerError>
+  /** Calls `Link.release` before it returns. */
+  end(error: PeerError): void
+  /** Tells the peer that the peering is deleted, and ends. */
+  terminate(): void
+}
+
+export type Traffic = 'heartbeat' | 'receive' | 'send'
+
+interface LinkParts {
+  readonly record: LinkRecord
+  readonly repeat: Repeat
+  readonly clock: Pick<Clock, 'nowMs'>
+  readonly wallNowMs: () => number
+  /** Runs when a stream is accepted, and when it ends. */
+  readonly onChange: () => void
+}
 
 export class Link {
   /** Ends when the leadership does, or when the peering is deleted or gets another peer. */
   readonly life = new Cancellation()
-  /** As it was when the link was opened. */
-  readonly peering: Peering
-  session: Session | undefined
-  /** The peer has said that it has deleted its half. */
-  isTerminated = false
-  /** See `Peering`. Undefined until a stream has proven the secret. */
-  pairedNamespace: string | undefined
-  /** Why there is no stream, with the remedy. */
-  lastError: string | undefined
-  lastHeartbeatMs: number | undefined
-  lastReceiveMs: number | undefined
-  lastSendMs: number | undefined
-  /** Since when each shared name has had no usable instance, by the monotonic clock. */
-  emptySinceMs: ReadonlyMap<string, number> = new Map()
-  readonly #repeat: Repeat
-  readonly #onChange: () => void
+  readonly record: LinkRecord
+  readonly #parts: LinkParts
+  readonly #lastTrafficMs = new Map<Traffic, number>()
+  #stream: Stream | undefined
+  #isTerminated = false
+  #pairedNamespace: string | undefined
+  #lastError: string | undefined
   #lastProblems: readonly string[] = []
+  /** Since when each shared name has had no usable instance, by the monotonic clock. */
+  #emptySinceMs: ReadonlyMap<string, number> = new Map()
 
-  constructor(peering: Peering, repeat: Repeat, onChange: () => void) {
-    this.peering = peering
-    this.#repeat = repeat
-    this.#onChange = onChange
+  constructor(parts: LinkParts) {
+    this.#parts = parts
+    this.record = parts.record
+  }
+
+  get stream(): StreamStatus | undefined {
+    return this.#stream
+  }
+
+  /** The peer has said that it has deleted its half. */
+  get isTerminated(): boolean {
+    return this.#isTerminated
+  }
+
+  /** See `Peering`. Undefined until a stream has proven the secret. */
+  get pairedNamespace(): string | undefined {
+    return this.#pairedNamespace
+  }
+
+  /** Why there is no stream, with the remedy. */
+  get lastError(): string | undefined {
+    return this.#lastError
   }
 
   /** A broken stream has repaired nothing, so its problems stand until the next one has been applied. */
   get problems(): readonly string[] {
-    const { importer, exporter } = this.session ?? {}
-    if (!importer?.isApplied || !exporter) return this.#lastProblems
-    return [...importer.problems.values(), ...exporter.problems.values()]
+    return this.#stream?.problems ?? this.#lastProblems
+  }
+
+  /** By the wall clock. */
+  lastMs(traffic: Traffic): number | undefined {
+    return this.#lastTrafficMs.get(traffic)
   }
 
   /** Resolves with the reason why the stream has ended. */
-  run(session: Session): Promise<PeerError> {
+  run(stream: Stream): Promise<PeerError> {
+    invariant(!this.life.cancelled, 'a closed link gets no stream')
     // The older stream may come from a leader that has vanished without closing it.
-    this.session?.end(new PeerError('ended', 'a newer stream has replaced this one'))
-    this.session = session
-    return session.run(this.#repeat)
+    this.#stream?.end(new PeerError('ended', 'a newer stream has replaced this one'))
+    invariant(!this.#stream, 'a link has at most one stream')
+    this.#stream = stream
+    return stream.run(this.#parts.repeat)
   }
 
-  release(session: Session): void {
-    if (this.session !== session) return
+  /** The first message of the stream has arrived. */
+  noteAccepted(): void {
+    this.#parts.onChange()
+  }
+
+  noteTraffic(traffic: Traffic): void {
+    this.#lastTrafficMs.set(traffic, this.#parts.wallNowMs())
+  }
+
+  noteTerminated(): void {
+    this.#isTerminated = true
+  }
+
+  release(stream: Stream): void {
+    invariant(stream === this.#stream, 'only the current stream of a link ends')
     this.#lastProblems = this.problems
-    this.session = undefined
-    this.#onChange()
+    this.#stream = undefined
+    this.#parts.onChange()
+  }
+
+  noteFailure(cause: string | undefined): void {
+    this.#lastError = cause
+  }
+
+  notePair(namespace: string): void {
+    invariant(this.#pairedNamespace === undefined, 'a link is paired once')
+    this.#pairedNamespace = namespace
+  }
+
+  /** Takes all shared names that have no usable instance now, and returns those that have had none for too long. */
+  noteEmptyNames(names: readonly string[]): ReadonlySet<string> {
+    const nowMs = this.#parts.clock.nowMs()
+    const sinceMs = (name: string): number => this.#emptySinceMs.get(name) ?? nowMs
+    this.#emptySinceMs = new Map(names.map((name) => [name, sinceMs(name)]))
+    return new Set(names.filter((name) => nowMs - sinceMs(name) >= toleratedMs))
   }
 
   close({ isDeleted }: { readonly isDeleted: boolean }): void {
     this.life.cancel()
-    if (isDeleted) this.session?.terminate()
-    else this.session?.end(new PeerError('not-leader', 'this server no longer holds the stream'))
+    if (isDeleted) this.#stream?.terminate()
+    else this.#stream?.end(new PeerError('not-leader', 'this server no longer holds the stream'))
   }
 }

@@ -5,17 +5,20 @@ import type { Condition } from '../../../base/condition.ts'
 import { formatAddress, type Address } from '../../../base/net/address.ts'
 import { TurnQueue } from '../../../base/steps.ts'
 import type { Stop } from '../../../base/stop.ts'
-import type { Hub } from './hub.ts'
 
 const strangerMs = 10_000
 /** Twice the peerings that can reconnect at once. */
 const strangersMax = 512
 const retryMs = 5_000
 
+/** Calls `onAdmitted` when the caller is no stranger anymore. */
+export type ConnectionHandler = (socket: Socket, onAdmitted: () => void) => void
+
 interface ListenerParts {
   readonly address: Address
   readonly clock: Clock
-  readonly hub: Hub
+  /** Its code loads with the first connection. */
+  readonly loadHandler: () => Promise<ConnectionHandler>
 }
 
 export class Listener {
@@ -65,7 +68,7 @@ export class Listener {
   }
 
   async #accept(socket: Socket): Promise<void> {
-    const { clock, hub } = this.#parts
+    const { clock, loadHandler } = this.#parts
     const forget = (): void => {
       this.#strangers.get(socket)?.()
       this.#strangers.delete(socket)
@@ -81,8 +84,8 @@ export class Listener {
       clock.after(strangerMs, () => socket.destroy()),
     )
     socket.on('error', () => {}).once('close', forget)
-    const { acceptPeer } = await import('./acceptor.ts')
+    const handle = await loadHandler()
     await this.#turns.wait()
-    if (!socket.destroyed) acceptPeer(socket, hub, forget)
+    if (!socket.destroyed) handle(socket, forget)
   }
 }

@@ -3,27 +3,25 @@ import type { LeaderTask } from '../../../server/leader/task-loop.ts'
 import { sameContent } from '../../../state/tables/same-content.ts'
 import { areAddresses, areRoots } from '../core/token.ts'
 import { decode, resourceTypes } from '../protocol/messages.ts'
-import type { Peering, PeeringPatch } from '../state/peerings.ts'
-import type { Links } from './links.ts'
+import type { PeeringPatch } from '../state/peerings.ts'
+import type { LinkRecord } from './store.ts'
 
 /** Parsing certificates is slow, and each write wakes all readers of the peer. */
 const pauseMs = 1_000
 
 export class RouteFollower {
-  readonly #links: Links
-  readonly #peering: Peering
+  readonly #record: LinkRecord
   #roots: readonly string[] = []
   #addresses: readonly string[] = []
   #wake = (): void => {}
 
-  constructor(links: Links, peering: Peering) {
-    this.#links = links
-    this.#peering = peering
+  constructor(record: LinkRecord) {
+    this.#record = record
   }
 
   task(): LeaderTask {
     return {
-      purpose: `store the addresses of the peer ${this.#peering.name}`,
+      purpose: `store the addresses of the peer ${this.#record.opened.name}`,
       pauseMs,
       start: (wake) => {
         this.#wake = wake
@@ -47,8 +45,7 @@ export class RouteFollower {
       ...(areRoots(roots) && { roots }),
       ...(addresses.length > 0 && areAddresses(addresses) && { addresses }),
     }
-    const stored = this.#links.get(this.#peering.name)
-    if (stored && !sameContent(stored, { ...stored, ...patch }))
-      await this.#links.changeForLink(this.#peering, patch)
+    const stored = this.#record.current()
+    if (stored && !sameContent(stored, { ...stored, ...patch })) await this.#record.change(patch)
   }
 }

@@ -3,6 +3,7 @@
  * services would each fill the other's window, and both would wait forever.
  */
 import { Cancellation } from '../../../base/cancellation.ts'
+import type { Clock } from '../../../base/clock.ts'
 import { pause } from '../../../base/pause.ts'
 import type { Frame } from '../../../gen/peering/Frame.ts'
 import type { Repeat } from '../../../server/leader/task-loop.ts'
@@ -10,11 +11,10 @@ import type { StreamView } from '../core/status.ts'
 import { messageBytesMax, type Channel } from '../protocol/channel.ts'
 import { decode, encode, resourceTypes } from '../protocol/messages.ts'
 import { asPeerError, PeerError, statusOf } from '../protocol/peer-error.ts'
-import { isDialer, type Peering } from '../state/peerings.ts'
-import { Exporter } from './exporter.ts'
-import { Importer } from './importer.ts'
-import type { Link } from './link.ts'
-import type { Links } from './links.ts'
+import { roleOf } from '../state/peerings.ts'
+import { Exporter, type ExporterPorts } from './exporter.ts'
+import { Importer, type ImporterPorts } from './importer.ts'
+import type { Link, Stream } from './link.ts'
 import { RouteFollower } from './route-follower.ts'
 import { Workload } from './workload.ts'
 
@@ -25,18 +25,19 @@ const queuedBytesMax = 2 * messageBytesMax
 /** A nonce is only echoed. */
 const nonceLengthMax = 256
 
+/** What all streams of a namespace use. */
+export type SessionPorts = ImporterPorts & ExporterPorts
+
 interface SessionParts {
-  readonly links: Links
-  readonly link: Link
-  /** As it is when the stream begins. */
-  readonly peering: Peering
+  readonly link: Pick<Link, 'record' | 'noteAccepted' | 'noteTraffic' | 'noteTerminated' | 'release'>
   readonly channel: Channel
 }
 
-export class Session {
-  readonly importer: Importer
-  readonly exporter: Exporter
+export class Session implements Stream {
   readonly #parts: SessionParts
+  readonly #clock: Clock
+  readonly #importer: Importer
+  readonly #exporter: Exporter
   /** Only for a dialer. */
   readonly #route: RouteFollower | undefined
   readonly #subscriptions: readonly string[]
@@ -46,38 +47,52 @@ export class Session {
   #heardAtMs: number | undefined
   #lastBytesAtMs: number
 
-  constructor(parts: SessionParts) {
-    const { links, link, peering, channel } = parts
+  constructor(parts: SessionParts, ports: SessionPorts) {
+    const { link, channel } = parts
+    const { record } = link
     const { service, list, roots, addresses } = resourceTypes
+    const isDialer = roleOf(record.opened).kind === 'dialer'
     this.#parts = parts
-    this.#subscriptions = isDialer(peering) ? [service, list, roots, addresses] : [service, list]
-    this.#route = isDialer(peering) ? new RouteFollower(links, peering) : undefined
-    this.#lastBytesAtMs = this.#nowMs()
-    this.importer = new Importer({ links, peering, fail: (error) => this.end(error) })
-    this.exporter = new Exporter({
-      links,
-      peering,
+    this.#clock = ports.clock
+    this.#subscriptions = isDialer ? [service, list, roots, addresses] : [service, list]
+    this.#route = isDialer ? new RouteFollower(record) : undefined
+    this.#lastBytesAtMs = this.#clock.nowMs()
+    this.#importer = new Importer({ ...ports, record, fail: (error) => this.end(error) })
+    this.#exporter = new Exporter({
+      ...ports,
+      record,
       channel,
       send: (resource) => {
-        link.lastSendMs = links.ports.registry.nowMs()
+        link.noteTraffic('send')
         this.#send({ resource })
       },
     })
   }
 
-  /** Undefined until the peer has accepted the stream. */
   get view(): StreamView | undefined {
     if (this.#heardAtMs === undefined) return undefined
-    return { ageMs: this.#nowMs() - this.#heardAtMs, isApplied: this.importer.isApplied }
+    return { ageMs: this.#clock.nowMs() - this.#heardAtMs, isApplied: this.#importer.isApplied }
   }
 
-  /** Resolves with the reason why the stream has ended. */
+  get problems(): readonly string[] | undefined {
+    return this.#importer.isApplied ? [...this.#importer.problems, ...this.#exporter.problems] : undefined
+  }
+
+  get importedNames(): readonly string[] | undefined {
+    return this.#importer.names
+  }
+
+  get missing(): string | undefined {
+    return this.#importer.missing
+  }
+
   run(repeat: Repeat): Promise<PeerError> {
-    const { peering, channel } = this.#parts
-    channel.onBytes = () => (this.#lastBytesAtMs = this.#nowMs())
-    for (const type of this.#subscriptions) this.#send({ request: { peerId: peering.peerId, type } })
-    this.#life.onCancel(repeat(this.importer.task()))
-    this.#life.onCancel(repeat(this.exporter.task()))
+    const { link, channel } = this.#parts
+    channel.onBytes = () => (this.#lastBytesAtMs = this.#clock.nowMs())
+    for (const type of this.#subscriptions)
+      this.#send({ request: { peerId: link.record.opened.peerId, type } })
+    this.#life.onCancel(repeat(this.#importer.task()))
+    this.#life.onCancel(repeat(this.#exporter.task()))
     if (this.#route) this.#life.onCancel(repeat(this.#route.task()))
     void this.#sendHeartbeats()
     void this.#endWhenSilent()
@@ -85,7 +100,6 @@ export class Session {
     return this.#ended.promise
   }
 
-  /** Tells the peer that the peering is deleted. */
   terminate(): void {
     this.#send({ terminated: {} })
     this.end(new PeerError('ended', 'the peering was deleted'))
@@ -100,7 +114,7 @@ export class Session {
   }
 
   async #read(): Promise<void> {
-    const workload = new Workload(this.#parts.links.ports.tools.clock)
+    const workload = new Workload(this.#clock)
     for (;;) {
       const message = await this.#parts.channel.receive(messageBytesMax)
       // A stream closes only when its last bytes are read.
@@ -111,26 +125,26 @@ export class Session {
   }
 
   #take({ request, resource, heartbeat, terminated }: Frame): void {
-    const { links, link, peering } = this.#parts
+    const { link } = this.#parts
     if (terminated) {
-      link.isTerminated = true
+      link.noteTerminated()
       return this.end(new PeerError('ended', 'the peer has deleted the peering'))
     }
     if (this.#heardAtMs === undefined) {
-      this.#heardAtMs = this.#nowMs()
-      links.wake()
+      this.#heardAtMs = this.#clock.nowMs()
+      link.noteAccepted()
     }
-    if (heartbeat) link.lastHeartbeatMs = links.ports.registry.nowMs()
-    if (request) this.exporter.take(request)
+    if (heartbeat) link.noteTraffic('heartbeat')
+    if (request) this.#exporter.take(request)
     const { type = '', id = '', nonce = '', content } = resource ?? {}
     if (!this.#subscriptions.includes(type)) return
-    link.lastReceiveMs = links.ports.registry.nowMs()
+    link.noteTraffic('receive')
     const value = (content?.value as Buffer | undefined) ?? Buffer.alloc(0)
-    if (type === resourceTypes.service || type === resourceTypes.list) this.importer.take(type, id, value)
+    if (type === resourceTypes.service || type === resourceTypes.list) this.#importer.take(type, id, value)
     else this.#route?.take(type, value)
     // Without a nonce, this would be a second subscription.
     if (nonce !== '' && nonce.length <= nonceLengthMax)
-      this.#send({ request: { peerId: peering.peerId, type, nonce } })
+      this.#send({ request: { peerId: link.record.opened.peerId, type, nonce } })
   }
 
   #send(frame: Frame): void {
@@ -141,19 +155,14 @@ export class Session {
 
   async #sendHeartbeats(): Promise<void> {
     while (!this.#life.cancelled) {
-      await pause(this.#parts.links.ports.tools.clock, heartbeatMs, this.#life)
+      await pause(this.#clock, heartbeatMs, this.#life)
       this.#send({ heartbeat: {} })
     }
   }
 
   async #endWhenSilent(): Promise<void> {
-    const leftMs = (): number => this.#lastBytesAtMs + silenceMs - this.#nowMs()
-    while (!this.#life.cancelled && leftMs() > 0)
-      await pause(this.#parts.links.ports.tools.clock, Math.ceil(leftMs()), this.#life)
+    const leftMs = (): number => this.#lastBytesAtMs + silenceMs - this.#clock.nowMs()
+    while (!this.#life.cancelled && leftMs() > 0) await pause(this.#clock, Math.ceil(leftMs()), this.#life)
     this.end(new PeerError('unreachable', `the peer was silent for ${silenceMs / 1_000} s`))
-  }
-
-  #nowMs(): number {
-    return this.#parts.links.ports.tools.clock.nowMs()
   }
 }

@@ -9,7 +9,7 @@ import { hasImports, peeringTable } from '../state/peerings.ts'
 /** Applying this many takes a few milliseconds. */
 export const rowsPerEntry = 100
 
-export function sweepTask(registry: Registry): LeaderTask {
+export function sweepTask(registry: Pick<Registry, 'state' | 'write'>): LeaderTask {
   const { state } = registry
   const peerings = state.table(peeringTable)
   return {
@@ -24,7 +24,11 @@ export function sweepTask(registry: Registry): LeaderTask {
 }
 
 /** Does nothing while readers see the rows. */
-export async function sweepImports(registry: Registry, peer: string, life: Cancellation): Promise<void> {
+export async function sweepImports(
+  registry: Pick<Registry, 'state' | 'write'>,
+  peer: string,
+  life: Cancellation,
+): Promise<void> {
   const isStale = (): boolean => !hasImports(registry.state.table(peeringTable).rows().get(peer))
   const rows = isStale() ? registry.state.table(importTable).rows().where('peer', peer) : []
   for (let at = 0; at < rows.length && isStale() && !life.cancelled; at += rowsPerEntry)

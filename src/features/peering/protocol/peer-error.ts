@@ -30,6 +30,12 @@ export class PeerError extends Error {
 export const asPeerError = (error: unknown): PeerError =>
   error instanceof PeerError ? error : new PeerError('ended', (error as Error).message)
 
+/** A peer may quote the request in its error, which we show to everybody who may read the peering. */
+export function withoutSecret(error: unknown, secret: string): PeerError {
+  const { kind, message } = asPeerError(error)
+  return new PeerError(kind, message.replaceAll(secret, '(hidden)'))
+}
+
 /** The status with which the acceptor ends a gRPC call. */
 export interface CallStatus {
   readonly code: number

@@ -99,11 +99,33 @@ const newPeering = {
   ...withoutRole,
 } as const satisfies Required<PeeringPatch>
 
-export const isDialer = ({ streamSecret }: Pick<Peering, 'streamSecret'>): boolean => streamSecret !== ''
-export const isAcceptor = ({ privateKey }: Pick<Peering, 'privateKey'>): boolean => privateKey !== ''
+/** In PEM. */
+export interface Identity {
+  readonly certificate: string
+  readonly privateKey: string
+}
 
-/** False after a restore on other servers, and after the peer has deleted its half. */
-export const hasSecrets = (each: Peering): boolean => isDialer(each) || isAcceptor(each)
+/** What stays the same for as long as the secret does. Roots and addresses change. */
+export interface DialerRole extends Pick<Peering, 'peerId' | 'serverName'> {
+  readonly kind: 'dialer'
+  readonly secret: string
+}
+
+export type Role =
+  | DialerRole
+  | { readonly kind: 'acceptor'; readonly identity: Identity }
+  /** After a restore on other servers, and after the peer has deleted its half. */
+  | { readonly kind: 'disconnected' }
+
+export function roleOf({ streamSecret, peerId, serverName, certificate, privateKey }: Peering): Role {
+  if (streamSecret !== '') return { kind: 'dialer', secret: streamSecret, peerId, serverName }
+  if (privateKey !== '') return { kind: 'acceptor', identity: { certificate, privateKey } }
+  return { kind: 'disconnected' }
+}
+
+export const isDialer = (each: Peering): boolean => roleOf(each).kind === 'dialer'
+export const isAcceptor = (each: Peering): boolean => roleOf(each).kind === 'acceptor'
+const hasSecrets = (each: Peering): boolean => roleOf(each).kind !== 'disconnected'
 
 /** Whether both records lead to the same peer with the same secret. */
 export const isSameLink = (a: Peering, b: Peering | undefined): boolean =>

@@ -1,6 +1,7 @@
 /** What links need from TLS and HTTP/2. The cluster simulator has neither, and replaces `grpc.ts`. */
 import type { Socket } from 'node:net'
 import type { Call } from '../protocol/channel.ts'
+import type { Identity } from '../state/peerings.ts'
 
 export interface CallTarget {
   readonly serverName: string
@@ -11,11 +12,6 @@ export interface CallTarget {
 
 /** Secures a connection, and opens one call on it. Rejects with a `PeerError`. */
 export type OpenCall = (socket: Socket, target: CallTarget, signal: AbortSignal) => Promise<Call>
-
-export interface Identity {
-  readonly certificate: string
-  readonly privateKey: string
-}
 
 export interface IncomingCall extends Call {
   readonly serverName: string
