@@ -1,50 +1,50 @@
-/** Which secrets an acceptor takes. */
-import { duplexPair } from 'node:stream'
+/** Which callers an acceptor admits, and what it tells the others. */
 import { expect, onTestFinished, test } from 'vitest'
+import { failure } from '../../../src/base/failure.ts'
 import { serverNameOf } from '../../../src/features/peering/core/token.ts'
 import { serveCall } from '../../../src/features/peering/link/acceptor.ts'
-import { Channel } from '../../../src/features/peering/protocol/channel.ts'
 import { decode, encode, methods } from '../../../src/features/peering/protocol/messages.ts'
-import type { CallStatus } from '../../../src/features/peering/protocol/peer-error.ts'
-import type { GossipPool } from '../../../src/gossip/index.ts'
-import { Leader } from './world.ts'
+import type { PeeringPatch } from '../../../src/features/peering/state/peerings.ts'
+import { list } from './far-side.ts'
+import { Leader, lonePool, type FarEnd } from './world.ts'
 
-function acceptor(tokenExpiresMs = 0) {
+const wrongSecret = { code: 7, text: 'the secret is wrong' }
+
+function acceptor(patch: PeeringPatch = {}) {
   // Without a port, the test provides the calls.
   const leader = new Leader('-hcl=ports { peering = -1 }')
-  const { registry, hub, namespace } = leader
-  const secrets = { activeHash: registry.hashOf('old'), tokenHash: registry.hashOf('token'), tokenExpiresMs }
-  const { id: peerId } = leader.accept('east', secrets).lead().peering()
-  const pool = { self: () => ({ status: 'left', tags: {} }), member: () => undefined }
-  hub.add(namespace, pool as unknown as GossipPool)
+  const { registry, hub } = leader
+  const secrets = { activeHash: registry.hashOf('old'), tokenHash: registry.hashOf('token') }
+  const { id } = leader
+    .accept('east', { ...secrets, ...patch })
+    .lead()
+    .peering()
+  hub.add(leader.namespace, lonePool)
   onTestFinished(() => leader.stop())
-  async function call(method: string, message: Buffer) {
-    const [near, far] = duplexPair()
-    let status: CallStatus | undefined
-    const close = (given: CallStatus): void => void (status = given)
-    serveCall(
-      { stream: near, method, serverName: serverNameOf(peerId), status: () => undefined, admit() {}, close },
-      { onAdmitted() {} },
-      hub,
-    )
-    const channel = new Channel({ stream: far, status: () => undefined, close() {} })
-    channel.send(message)
-    await leader.pass()
-    return { status, channel }
+  const admissions: string[] = []
+  async function call(method: string, message: Buffer, serverName = serverNameOf(id)): Promise<FarEnd> {
+    const { call: near, far } = leader.newCall()
+    const incoming = { ...near, method, serverName, admit: () => void admissions.push('transport') }
+    serveCall(incoming, { onAdmitted: () => void admissions.push('port') }, hub)
+    await far.send(message)
+    return far
   }
+  const ask = (tokenSecret: string, peerId = id) =>
+    call(methods.exchange, encode('SecretRequest', { peerId, tokenSecret }))
+  const dial = (streamSecret: string, fields: object = {}) =>
+    call(methods.stream, encode('Frame', { open: { peerId: id, streamSecret, ...fields } }))
   return {
     leader,
+    admissions,
+    call,
+    ask,
+    dial,
     /** The new secret, or the status of the refusal. */
     async exchange(tokenSecret: string) {
-      const { status, channel } = await call(
-        methods.exchange,
-        encode('SecretRequest', { peerId, tokenSecret }),
-      )
+      const { status, channel } = await ask(tokenSecret)
       return status?.code === 0 ? decode('SecretReply', await channel.receive(4_096)).streamSecret : status
     },
-    open: async (streamSecret: string) =>
-      (await call(methods.stream, encode('Frame', { open: { peerId, streamSecret } }))).status?.code ??
-      'open',
+    open: async (streamSecret: string) => (await dial(streamSecret)).status?.code ?? 'open',
   }
 }
 
@@ -57,8 +57,97 @@ test('a token works once, and the old secret until the new one is used', async (
   expect(outcomes).toEqual([7, 7, 'open', 'open', 7, 'open'])
 })
 
-test('an expired token is refused', async () => {
-  expect(await acceptor(1).exchange('token')).toEqual({ code: 7, text: 'the token has expired' })
+test.each(['', 'old', 'Token'])('%j is no token, and spends none', async (secret) => {
+  const { exchange } = acceptor()
+  expect([await exchange(secret), await exchange('token')]).toEqual([wrongSecret, expect.any(String)])
+})
+
+test('an empty secret does not match a hash that is absent', async () => {
+  const { exchange, open } = acceptor({ tokenHash: '', activeHash: '' })
+  expect([await exchange(''), await open('')]).toEqual([wrongSecret, 7])
+})
+
+test('the right secrets are refused with another ID', async () => {
+  const { ask, dial } = acceptor()
+  const ends = [await ask('token', 'other'), await dial('old', { peerId: 'other' })]
+  expect(ends.map(({ status }) => status)).toEqual([wrongSecret, wrongSecret])
+})
+
+test('a token works until it expires, and its expiry goes with it', async () => {
+  expect(await acceptor({ tokenExpiresMs: 1 }).exchange('token')).toEqual({
+    code: 7,
+    text: 'the token has expired',
+  })
+  const { leader, exchange } = acceptor({ tokenExpiresMs: 2_000_000 })
+  const pendingHash = leader.registry.hashOf((await exchange('token')) as string)
+  expect(leader.peering()).toMatchObject({ tokenHash: '', tokenExpiresMs: 0, pendingHash })
+})
+
+test('of two callers with the same token, only one gets a secret', async () => {
+  const { leader, ask } = acceptor()
+  const release = leader.holdWrites()
+  const ends = [await ask('token'), await ask('token')]
+  release()
+  await leader.pass()
+  expect(ends.map(({ status }) => status?.code)).toEqual([0, 7])
+})
+
+test("a new secret brings its peer's datacenter, ends a pairing, and evicts the old stream", async () => {
+  const { leader, exchange, dial } = acceptor()
+  const old = await dial('old')
+  const secret = (await exchange('token')) as string
+  expect(old.status).toBeUndefined()
+  leader.ports.namespaces.others = () =>
+    new Map([['dev', new Leader().accept('x', { peerId: leader.peering().id }).registry]])
+  leader.update({ pairedNamespace: 'dev' })
+  await dial(secret, { origin: { datacenter: 'd'.repeat(100) } })
+  expect(leader.peering()).toMatchObject({ datacenter: 'd'.repeat(64), pendingHash: '', pairedNamespace: '' })
+  expect(old.status?.code).toBe(9)
+})
+
+test('a pending secret that is replaced while it is being stored is refused', async () => {
+  const { leader, exchange, dial } = acceptor()
+  const secret = (await exchange('token')) as string
+  const release = leader.holdWrites()
+  const far = await dial(secret)
+  leader.update({ pendingHash: 'newer' })
+  release()
+  await leader.pass()
+  expect([far.status, leader.peering().pendingHash]).toEqual([wrongSecret, 'newer'])
+})
+
+test('secrets are compared after a read barrier, with the record as it is then', async () => {
+  const { leader, ask, dial } = acceptor()
+  const release = leader.holdBarriers()
+  const ends = [await ask('token'), await dial('old'), await dial('new')]
+  expect(ends.map(({ status }) => status)).toEqual([undefined, undefined, undefined])
+  leader.update({ tokenHash: '', activeHash: leader.registry.hashOf('new') })
+  release()
+  await leader.pass()
+  expect(ends.map(({ status }) => status)).toEqual([wrongSecret, wrongSecret, undefined])
+  expect(new Set(leader.registry.barriers)).toEqual(new Set(['default']))
+})
+
+test.each<[string, (leader: Leader) => void, object]>([
+  ['the peering is deleted', (leader) => leader.delete(), wrongSecret],
+  ['the leadership ends', (leader) => leader.stop(), { code: 9, text: 'this server is not the leader' }],
+])('if %s during the barrier, no stream opens', async (_, happen, status) => {
+  const { leader, dial, admissions } = acceptor()
+  const release = leader.holdBarriers()
+  const far = await dial('old')
+  happen(leader)
+  release()
+  await leader.pass()
+  expect([far.status, admissions]).toEqual([status, []])
+})
+
+test.each([
+  [failure('raft.no-leader'), 'this server is not the leader'],
+  [new Error('the disk of s1 is full'), 'this server cannot write at the moment'],
+])('a caller learns nothing of our error %s', async (error, text) => {
+  const { leader, exchange } = acceptor()
+  leader.registry.write = () => Promise.reject(error)
+  expect(await exchange('token')).toEqual({ code: 9, text })
 })
 
 test('a follower refuses with status 9, names the leader, and spends no token', async () => {
@@ -70,4 +159,40 @@ test('a follower refuses with status 9, names the leader, and spends no token', 
   ])
   leader.lead()
   expect(await exchange('token')).toBeTypeOf('string')
+})
+
+test.each([
+  ['another method', '/other', Buffer.alloc(0), 12],
+  ['a first message above 4 KiB', methods.stream, Buffer.alloc(4_097), 8],
+  ['a malformed message', methods.stream, Buffer.of(0x1a, 0x7f), 12],
+  ['a stream that does not begin with its secret', methods.stream, encode('Frame', list('a')), 7],
+])('%s is refused', async (_, method, message, code) => {
+  expect((await acceptor().call(method, message)).status?.code).toBe(code)
+})
+
+test('the secret of one peering does not open another', async () => {
+  const { leader, call } = acceptor()
+  const west = leader.accept('west').peering('west')
+  for (const peerId of [west.id, leader.peering().id]) {
+    const opening = encode('Frame', { open: { peerId, streamSecret: 'old' } })
+    expect((await call(methods.stream, opening, serverNameOf(west.id))).status).toEqual(wrongSecret)
+  }
+})
+
+test('only the secret of a stream lifts the limits of a stranger, and a refusal leaves the stream alone', async () => {
+  const { exchange, dial, admissions } = acceptor()
+  const working = await dial('old')
+  expect(admissions.splice(0)).toEqual(['port', 'transport'])
+  await exchange('token')
+  await dial('wrong')
+  expect([admissions, working.status]).toEqual([[], undefined])
+})
+
+test.each<[string, (far: FarEnd) => Promise<void>, RegExp]>([
+  ['a closed connection', (far) => far.hangUp(), /^the connection was closed; the peer has not dialed since/],
+  ['a limit', (far) => far.send(Buffer.alloc(2 ** 23 + 1)), /may have 8 MiB; export fewer/],
+])('after %s, the link has the cause and the remedy', async (_, end, text) => {
+  const { leader, dial } = acceptor()
+  await end(await dial('old'))
+  expect(leader.link().lastError).toMatch(text)
 })

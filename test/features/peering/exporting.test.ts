@@ -7,8 +7,8 @@ import { configEntry } from '../../../src/features/mesh/entries/entry.ts'
 import { runSteps } from '../../../src/base/steps.ts'
 import type { CheckStatus, Command, ServiceData } from '../../../src/state/index.ts'
 import { aCheck, aNode, aService } from '../../state/builders.ts'
-import { subscriptions } from './far-side.ts'
-import { Leader, type FarEnd } from './world.ts'
+import { list, subscriptions } from './far-side.ts'
+import { asDialer, Leader, withoutDialing, type FarEnd } from './world.ts'
 
 let leader: Leader
 afterEach(() => leader.stop())
@@ -194,4 +194,195 @@ test("the entry adds to a peering's own list, but only where it applies", () => 
     ['Both', 'own'],
     ['Both', 'own'],
   ])
+})
+
+test('an instance has the worst status of its own checks and of those of its host', async () => {
+  const far = await exporting(['a'])
+  register('a', 1, 'passing')
+  register('a', 2)
+  await news(far)
+  const seen = []
+  for (const status of ['critical', 'warning', 'passing'] as const) {
+    const checks = [aCheck({ id: 'serfHealth', status })]
+    leader.registry.apply({
+      type: 'register',
+      node: aNode(),
+      skipNodeUpdate: false,
+      service: undefined,
+      checks,
+    })
+    seen.push(...(await news(far)))
+  }
+  expect(seen).toEqual(['critical', 'warning', 'passing'].map((each) => `a: a-1 ${each}, a-2 ${each}`))
+})
+
+test('a host that moves is sent with its new address', async () => {
+  const far = await exporting(['a'])
+  register('a', 1, undefined, { tags: ['v1'], port: 81 })
+  await news(far)
+  leader.registry.apply({
+    type: 'register',
+    node: aNode({ address: '10.0.0.2' }),
+    skipNodeUpdate: false,
+    service: undefined,
+    checks: [],
+  })
+  await leader.pass()
+  expect(instancesOf(far.received.at(-1)?.resource?.content?.value as Buffer)).toMatchObject([
+    { Node: { Node: 'host-1', Address: '10.0.0.2', Datacenter: 'dc1' }, Service: { Tags: ['v1'], Port: 81 } },
+  ])
+})
+
+test('a service is sent when it loses an instance, also its last', async () => {
+  const far = await exporting(['a'])
+  for (const number of [1, 2]) register('a', number)
+  await news(far)
+  const seen = []
+  for (const serviceId of ['a-2', 'a-1']) {
+    leader.registry.apply({ type: 'deregister', node: 'host-1', serviceId, checkId: '' } as Command)
+    seen.push(...(await news(far)))
+  }
+  expect(seen).toEqual(['a: a-1', 'a: '])
+})
+
+test.each(subscriptions)('nothing leaves before the peer has subscribed to both types: %#', async (first) => {
+  leader = new Leader().accept('east', { exports: ['a'] }).lead()
+  const far = leader.connect()
+  const acknowledgements = subscriptions.map(({ request }) => ({ request: { ...request, nonce: '1' } }))
+  await far.send(first, ...acknowledgements)
+  expect(await news(far)).toEqual([])
+  await far.send(...subscriptions)
+  expect(await news(far)).toEqual(['[a]', 'a: '])
+})
+
+test('each message has a nonce of its own, and is an upsert of its type', async () => {
+  const far = await exporting(['a'])
+  const upsert = (nonce: string, type: string, id: string) => ({
+    nonce,
+    type,
+    id,
+    content: { type },
+    operation: 1,
+  })
+  expect(far.received.flatMap(({ resource }) => resource ?? [])).toMatchObject([
+    upsert('1', resourceTypes.list, 'exported-service-list'),
+    upsert('2', resourceTypes.service, 'a'),
+  ])
+})
+
+test('a change of the exports sends only the added services, and any other change of the peering nothing', async () => {
+  const far = await exporting(['a'])
+  await news(far)
+  leader.update({ exports: ['a', 'b'] })
+  expect(await news(far)).toEqual(['[a,b]', 'b: '])
+  leader.update({ sharedNames: ['c'] })
+  expect(await news(far)).toEqual([])
+})
+
+test('a service that changes while it waits, and is then withdrawn, does not leave', async () => {
+  const far = await exporting(['a', 'b'])
+  await news(far)
+  const release = leader.holdBarriers()
+  register('a', 1)
+  register('b', 1)
+  leader.update({ exports: ['b'] })
+  release()
+  expect(await news(far)).toEqual(['[b]', 'b: b-1'])
+})
+
+test('a full stream holds back the further services of a pass, which then leave as they are by that time', async () => {
+  leader = new Leader().accept('east', { exports: ['a', 'b'] }).lead()
+  register('a', 1, undefined, { tags: ['x'.repeat(300_000)] })
+  const far = leader.connect({ reads: false })
+  await far.send(...subscriptions)
+  register('b', 1)
+  far.startReading()
+  expect(await news(far)).toEqual(['[a,b]', 'a: a-1', 'b: b-1'])
+})
+
+test('an idle exporter asks for no barrier, and one whose stream has ended watches nothing', async () => {
+  const far = await exporting(['a'])
+  const { barriers, state } = leader.registry
+  expect(new Set(barriers.splice(0))).toEqual(new Set(['default']))
+  await far.stayFor(20_000)
+  expect(barriers).toEqual([])
+  const watching = new Set<object>()
+  const watch = state.watch.bind(state)
+  state.watch = (topics, run) => {
+    const unwatch = watch(topics, () => (watching.delete(entry), run()))
+    const entry = {}
+    watching.add(entry)
+    return () => (watching.delete(entry), unwatch())
+  }
+  await far.hangUp()
+  const withoutStream = watching.size
+  const next = leader.connect()
+  await next.send(...subscriptions)
+  await next.hangUp()
+  expect(watching.size).toBe(withoutStream)
+})
+
+test.each<[string, (nonce: string) => object, (() => void)?]>([
+  ['an acknowledgement', (nonce) => ({ nonce })],
+  ['a rejection with an unknown nonce', () => ({ nonce: '99', error: { text: 'no' } })],
+  ['a rejection of an older message', (nonce) => ({ nonce, error: { text: 'no' } }), () => register('a', 1)],
+  [
+    'a rejection of a withdrawn service',
+    (nonce) => ({ nonce, error: {} }),
+    () => leader.update({ exports: [] }),
+  ],
+])('%s is no problem', async (_, answer, meanwhile) => {
+  const far = await exporting(['a'])
+  const { nonce = '' } = far.received.at(-1)?.resource ?? {}
+  meanwhile?.()
+  await far.send(list())
+  await far.send({ request: { type: resourceTypes.service, ...answer(nonce) } })
+  expect(leader.conditions()).toEqual({})
+})
+
+test('the problem of a service ends with its export', async () => {
+  const far = await exporting(['a'])
+  await far.send(list(), { request: { type: resourceTypes.service, nonce: '2', error: { text: 'no' } } })
+  expect(leader.conditions()).toHaveProperty('peering-incomplete')
+  leader.update({ exports: [] })
+  await leader.pass()
+  expect(leader.conditions()).toEqual({})
+})
+
+test('a service above 8 MiB leaves in part, and is reported', async () => {
+  const far = await exporting(['a'])
+  await far.send(list())
+  await news(far)
+  for (const number of [1, 2]) register('a', number, undefined, { tags: ['x'.repeat(4 * 2 ** 20 - 2_000)] })
+  expect(await news(far)).toEqual(['a: a-1'])
+  expect(leader.conditions()['peering-incomplete']).toContain('export of a: 1 instance left out')
+})
+
+const subscriptionToAddresses = { request: { type: resourceTypes.addresses } }
+const addressesAt = ({ received }: FarEnd) =>
+  received.flatMap(({ resource }) =>
+    resource?.type === resourceTypes.addresses
+      ? [decode('Names', resource.content?.value as Buffer).names]
+      : [],
+  )
+
+test('an acceptor sends a subscriber its addresses when they change, but never an empty list', async () => {
+  const far = await exporting([])
+  await leader.pass(6_000)
+  expect(addressesAt(far)).toEqual([])
+  await far.send(subscriptionToAddresses)
+  const view = leader.registry.raft()
+  for (const hosts of [['127.0.0.1'], [], ['10.0.0.1', '10.0.0.2']]) {
+    const servers = hosts.map((host) => ({ ...view.servers[0]!, address: `${host}:8300` }))
+    leader.registry.raft = () => ({ ...view, servers })
+    await leader.pass(6_000)
+  }
+  expect(addressesAt(far)).toEqual([['127.0.0.1:8303'], ['10.0.0.1:8303', '10.0.0.2:8303']])
+})
+
+test('a dialer sends no addresses', async () => {
+  leader = new Leader(withoutDialing).accept('east', asDialer).lead()
+  const far = leader.connect()
+  await far.send(subscriptionToAddresses)
+  expect(addressesAt(far)).toEqual([])
 })

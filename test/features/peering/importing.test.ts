@@ -23,6 +23,7 @@ function afterEachEntry(look: () => void): void {
   registry.write = (command) => write(command).finally(look)
 }
 
+const storedRows = () => leader.registry.state.table(importTable).rows().all()
 const storedBytes = () => leader.registry.state.table(importTable).rows().bytes
 
 test('a service is stored whether it comes before or after its list, and only if it is listed', async () => {
@@ -322,4 +323,157 @@ describe('foreign input', () => {
     await far.send(list(), resource(resourceTypes.addresses, 'server-addrs', Buffer.from('\n\x03a:1')))
     expect(leader.peering().addresses).toEqual([])
   })
+})
+
+test.each<[string, Parameters<typeof instance>[2], object]>([
+  ["its host's address", { Node: { Address: '10.1.1.1' } }, { node: { address: '10.1.1.1' } }],
+  ["its host's metadata", { Node: { Meta: { rack: '7' } } }, { node: { meta: { rack: '7' } } }],
+  ['its datacenter', { Node: { Datacenter: 'other' } }, { datacenter: 'other' }],
+  ['its port', { Service: { Port: 81 } }, { service: { port: 81 } }],
+  ['its tags', { Service: { Tags: ['v2'] } }, { service: { tags: ['v2'] } }],
+])('an instance follows a change of %s, also together with its health', async (_, change, expected) => {
+  const far = connected()
+  await far.send(list('a'), service('a', instances('a', 1, 2)))
+  await far.send(
+    service('a', [instance('a', 1, change), instance('a', 2, { ...change, status: 'critical' })]),
+  )
+  expect(storedRows()).toMatchObject([
+    { ...expected, status: 'passing' },
+    { ...expected, status: 'critical' },
+  ])
+})
+
+test('the same ID on two nodes, or from two peers, is two instances', async () => {
+  const twins = [instance('a', 1), instance('a', 1, { Node: { Node: 'other' } })]
+  const east = connected()
+  await east.send(list('a'), service('a', twins))
+  await leader.accept('west').connect({ name: 'west' }).send(list('a'), service('a', twins))
+  expect(storedRows()).toHaveLength(4)
+  await east.send(list())
+  expect(storedRows().map(({ peer }) => peer)).toEqual(['west', 'west'])
+})
+
+test('a service is withdrawn whatever its spelling, also by a later stream', async () => {
+  await connected().send(list('Mail'), service('MAIL', [instance('Mail', 1)]))
+  expect(leader.rows()).toEqual(['Mail-1'])
+  await leader.connect().send(list())
+  expect(leader.rows()).toEqual([])
+})
+
+test('an awaited service that the list of a later stream lacks is awaited no longer', async () => {
+  await connected().send(list('a'))
+  await leader.connect().send(list())
+  expect(isAwaited(leader.peering())).toBe(false)
+})
+
+test('a service is awaited until its last row is stored, and for as long as it is unreadable', async () => {
+  const far = connected()
+  await far.send(list('a', 'b'), resource(resourceTypes.service, 'b', Buffer.of(0x0a, 0x7f, 1)))
+  const steps: unknown[] = []
+  afterEachEntry(() => steps.push([leader.rows().length, leader.peering().awaited]))
+  await far.send(service('a', instances('a', 1, 150)))
+  expect(steps).toEqual([
+    [100, ['a', 'b']],
+    [150, ['b']],
+  ])
+})
+
+test('small services share a log entry, which reports at most 100 arrivals', async () => {
+  const names = Array.from({ length: 150 }, (_, at) => `s${at}`)
+  const far = connected()
+  await far.send(...names.map((name) => service(name, [])))
+  const awaited = new Set<number>()
+  afterEachEntry(() => awaited.add(leader.peering().awaited.length))
+  await far.send(list(...names))
+  expect([...awaited]).toEqual([0, 150, 50])
+})
+
+test('growing replacements take several log entries, so that each fits into the reserve', async () => {
+  const far = connected()
+  await far.send(list('a'), service('a', instances('a', 1, 4)))
+  const { index } = leader.registry
+  await far.send(service('a', instances('a', 1, 4, { Service: { Tags: ['x'.repeat(20_000)] } })))
+  expect(leader.registry.index - index).toBe(4)
+})
+
+test('a stream that has ended writes no more than the entry that is on its way', async () => {
+  const far = connected()
+  await far.send(list('a', 'b'))
+  const release = leader.holdWrites()
+  await far.send(service('a', instances('a', 1, 250)), service('b', instances('b', 1, 1)))
+  await far.hangUp()
+  release()
+  await leader.pass()
+  expect(leader.rows()).toHaveLength(100)
+})
+
+test('a first list is not stored for a peering that has got another secret meanwhile', async () => {
+  const far = connected()
+  await far.send({ heartbeat: {} })
+  const release = leader.holdWrites()
+  await far.send(list('a'), service('a', [instance('a', 1)]))
+  // Its pass pauses now, so the leader does not close the link in time.
+  leader.update({ exports: [] })
+  await leader.pass(0)
+  leader.update({ activeHash: 'of another cluster' })
+  release()
+  await leader.pass(0)
+  expect([far.status?.text, leader.peering().isListAwaited, leader.rows()]).toEqual([
+    'the peering has changed',
+    true,
+    [],
+  ])
+})
+
+test('a stream whose writes keep failing counts as down, and stays open', async () => {
+  const far = connected()
+  await far.send(list('a'), service('a', []))
+  const write = leader.registry.write.bind(leader.registry)
+  leader.registry.write = (command) =>
+    command.type === 'change-imports' ? Promise.reject(failure('raft.outcome-unknown')) : write(command)
+  await far.send(service('a', [instance('a', 1)]))
+  await far.stayFor(130_000)
+  expect([Object.keys(leader.conditions()), far.status]).toEqual([['peering-down'], undefined])
+})
+
+test('additions stop when other records have filled the registry, but replacements do not', async () => {
+  const far = connected()
+  await far.send(list('a', 'b'), service('a', [instance('a', 1)]))
+  leader.usedBytes = leader.quotaBytes = 1_000_000
+  await far.send(service('a', [instance('a', 100)]), service('b', [instance('b', 1)]))
+  expect(leader.rows()).toEqual(['a-100'])
+  expect(leader.conditions()['peering-incomplete']).toContain('import of b: no room for 1 instance')
+})
+
+test('the services of one pass cannot pass the quota together', async () => {
+  const far = connected()
+  await far.send(list('a'), service('a', instances('a', 10, 10)))
+  leader.quotaBytes = 4 * 2 * storedBytes()
+  await far.send(...['b', 'c'].map((name) => service(name, instances(name, 10, 10))), list('a', 'b', 'c'))
+  expect(leader.rows()).toHaveLength(20)
+})
+
+test('what the registry has refused is stored when it has room again', async () => {
+  const far = connected()
+  await far.send(list('a'), service('a', [instance('a', 1)]))
+  const write = leader.registry.write.bind(leader.registry)
+  leader.registry.write = (command) =>
+    command.type === 'change-imports' && command.put.length > 0
+      ? Promise.reject(failure('limits.state-quota', { reason: 'full' }))
+      : write(command)
+  await far.send(service('a', [instance('a', 1, { Service: { Tags: ['new'] } })]))
+  leader.registry.write = write
+  await leader.pass(6_000)
+  expect([storedRows()[0]?.service.tags, leader.conditions()]).toEqual([['new'], {}])
+})
+
+test("an address in any of our domains gets the peer's label, in the longest domain that fits", async () => {
+  leader = new Leader('-hcl=domain = "example" alt_domain = "alt.example"').accept().lead()
+  const at = (number: number, Address: string) => instance('a', number, { Service: { Address } })
+  const sent = [at(1, 'x.service.example'), at(2, 'x.service.alt.example')]
+  await leader.connect().send(list('a'), service('a', sent))
+  expect(storedRows().map((row) => row.service.address)).toEqual([
+    'x.service.east.peer.example',
+    'x.service.east.peer.alt.example',
+  ])
 })

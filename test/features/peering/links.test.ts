@@ -8,12 +8,12 @@ import {
   PeerError,
   statusOf,
 } from '../../../src/features/peering/protocol/peer-error.ts'
-import { fateOfPair } from '../../../src/features/peering/link/pairs.ts'
+import { fateOfPair, pairedNamespaceOf } from '../../../src/features/peering/link/pairs.ts'
 import { hasImports, type Peering } from '../../../src/features/peering/state/peerings.ts'
 import { creation } from '../../namespaces/log.ts'
 import { aNode, aService } from '../../state/builders.ts'
 import { instance, instances, list, service } from './far-side.ts'
-import { Leader } from './world.ts'
+import { asDialer, Leader, withoutDialing } from './world.ts'
 
 let leader: Leader
 afterEach(() => leader?.stop())
@@ -202,4 +202,195 @@ test('a namespace that is created again before the leader looks is not the other
   registry.apply(creation('dev'))
   const namespaces = { ...registry.namespaces, others: () => new Map([['dev', new Leader().registry]]) }
   expect(fateOfPair(namespaces, namespace.peerings.get('east') as Peering)).toBe('delete')
+})
+
+test('a stream is active only once the peer has answered, and each state keeps its date', async () => {
+  leader = new Leader(withoutDialing)
+    .accept('east', { ...asDialer, state: 'ESTABLISHING', stateSinceMs: 5 })
+    .lead()
+  const far = leader.connect()
+  await leader.pass(3_000)
+  expect(leader.peering()).toMatchObject({ state: 'ESTABLISHING', stateSinceMs: 5 })
+  await leader.pass(100)
+  const stateSinceMs = leader.registry.nowMs()
+  await far.send(list())
+  await far.stayFor(10_000)
+  expect(leader.peering()).toMatchObject({ state: 'ACTIVE', stateSinceMs })
+  await far.hangUp()
+  expect(leader.peering().state).toBe('FAILING')
+})
+
+test('a dialer that never gets a stream is down after a minute', async () => {
+  leader = new Leader(withoutDialing).accept('east', { ...asDialer, state: 'ESTABLISHING' }).lead()
+  await leader.pass(58_000)
+  expect(codes()).toEqual([])
+  await leader.pass(6_000)
+  expect(codes()).toEqual(['peering-down'])
+})
+
+test('a working link writes nothing', async () => {
+  const far = await active()
+  const { index } = leader.registry
+  await far.stayFor(70_000)
+  expect(leader.registry.index).toBe(index)
+})
+
+test.each([
+  [{ exports: ['a'], tokenHash: 'new', pendingHash: 'new' }, undefined],
+  [{ activeHash: 'new' }, 'this server no longer holds the stream'],
+  [asDialer, 'this server no longer holds the stream'],
+])('after the change %j, the stream ends with: %s', async (patch, text) => {
+  const far = await active()
+  const link = leader.link()
+  leader.update(patch)
+  await leader.pass()
+  expect([far.status?.text, link.life.cancelled]).toEqual([text, text !== undefined])
+  expect(far.received.filter(({ terminated }) => terminated)).toEqual([])
+})
+
+test('a former leader has no links, no conditions and no timers', async () => {
+  await active({ isDown: true })
+  leader.stop()
+  await leader.pass()
+  const { links, clock } = leader
+  const found = [links.linkOf(leader.peering()), links.openLink(leader.peering())]
+  expect([links.isLeading, found, codes(), clock.pending]).toEqual([false, [undefined, undefined], [], 0])
+})
+
+test('the deletion of a namespace, which stops its tasks, tells its peers', async () => {
+  const far = await active()
+  Object.assign(leader.registry, { namespace: 'gone' })
+  leader.stop()
+  await leader.pass()
+  expect(far.received.at(-1)).toEqual({ terminated: {} })
+})
+
+test('a deleted peering loses its link', async () => {
+  await active()
+  const peering = leader.peering()
+  leader.delete()
+  await leader.pass()
+  expect(leader.links.linkOf(peering)).toBeUndefined()
+})
+
+test('a state that was decided for an older record is not stored', async () => {
+  const far = await active()
+  const release = leader.holdWrites()
+  await far.send({ terminated: {} })
+  leader.update({ tokenHash: 'new' })
+  release()
+  await leader.pass(200, 50)
+  expect(leader.peering()).toMatchObject({ state: 'TERMINATED', tokenHash: 'new', privateKey: 'key' })
+})
+
+test.each([
+  [{ pendingHash: 'new' }, { pendingHash: 'new', privateKey: 'key', activeHash: '' }],
+  [asDialer, { streamSecret: '', peerId: '' }],
+])('a terminated peering with %j keeps only what its new token needs', async (patch, expected) => {
+  leader = new Leader(withoutDialing).accept('east', patch).lead()
+  await leader.connect().send(list('a'), { terminated: {} })
+  await leader.pass(3_000)
+  expect(leader.peering()).toMatchObject({ ...expected, state: 'TERMINATED', awaited: [], isDown: true })
+})
+
+test('each usable moment restarts the timer of a shared name', async () => {
+  const far = await active({ sharedNames: ['a'] })
+  for (const all of [[], [instance('a', 1)], []]) {
+    await far.send(service('a', all))
+    await far.stayFor(40_000)
+    expect(codes()).toEqual([])
+  }
+})
+
+test('two halves find each other by their secret, and a copy with the same IDs is no half', async () => {
+  leader = new Leader(withoutDialing)
+  leader.accept('east', { activeHash: leader.registry.hashOf(asDialer.streamSecret) }).lead()
+  const dev = new Leader().accept('copy', { ...asDialer, streamSecret: 'other', peerId: leader.peering().id })
+  const { namespaces } = leader.ports
+  namespaces.others = () => new Map([['dev', dev.registry]])
+  expect(pairedNamespaceOf(namespaces, leader.peering())).toBe('')
+  dev.accept('half', { ...asDialer, peerId: leader.peering().id })
+  expect(pairedNamespaceOf(namespaces, dev.peering('half'))).toBe('default')
+  await leader.pass(3_000)
+  expect(leader.peering().pairedNamespace).toBe('')
+  await leader.connect().send(list())
+  await leader.lead().pass(3_000)
+  expect(leader.peering()).toMatchObject({ state: 'FAILING', pairedNamespace: 'dev' })
+  dev.delete('half')
+  dev.delete('copy')
+  await leader.pass(3_000)
+  expect(leader.peering().state).toBe('TERMINATED')
+})
+
+test('a half without shared names is deleted with the other namespace', async () => {
+  leader = new Leader().accept('east', { pairedNamespace: 'dev' }).lead()
+  await leader.pass()
+  expect(leader.peering()).toBeUndefined()
+})
+
+test.each<[Partial<Peering>, string | undefined, string | undefined]>([
+  [{ state: 'PENDING' }, undefined, undefined],
+  [{ state: 'ACTIVE' }, 'old', undefined],
+  [{ state: 'TERMINATED' }, 'old', 'the peer has deleted the peering'],
+  [{ privateKey: '' }, undefined, 'it was restored from a backup'],
+  [{}, undefined, 'east has not dialed this leader'],
+  [{}, 'the last error', 'the last error'],
+  [asDialer, undefined, undefined],
+  [asDialer, 'the last error', 'the last error'],
+])('a peering with %j and the error %s has the cause: %s', (patch, lastError, cause) => {
+  leader = new Leader().accept('east', { state: 'FAILING', ...patch }).lead()
+  leader.link().noteFailure(lastError)
+  expect(leader.namespace.diagnosis.causeOf(leader.peering())).toEqual(
+    cause && expect.stringContaining(cause),
+  )
+})
+
+test('only the leader gives a cause, and says so if peering is disabled on it', () => {
+  leader = new Leader(withoutDialing).accept('east', { state: 'FAILING' })
+  const cause = () => leader.namespace.diagnosis.causeOf(leader.peering())
+  expect(cause()).toBeUndefined()
+  leader.lead()
+  expect(cause()).toContain('peering.enabled is false')
+})
+
+test.each([
+  ['TERMINATED', 'the peer east has no imports: the peer has deleted'],
+  ['PENDING', 'the peer east has not used its new token'],
+  [
+    'FAILING',
+    'has had no lasting stream since 1970-01-01T00:00:07Z, and its imports keep their last health: east',
+  ],
+] as const)('peering-down explains the state %s', (state, text) => {
+  leader = new Leader().accept('east', { state, isDown: true, downSinceMs: 7_500 }).lead()
+  expect(leader.namespace.diagnosis.conditions()).toEqual([
+    { code: 'peering-down', peer: 'east', message: expect.stringContaining(text) },
+  ])
+})
+
+test('a condition names five items, and counts the others', () => {
+  leader = new Leader().accept('east', { emptyNames: ['a', 'b', 'c', 'd', 'e', 'f', 'g'] }).lead()
+  expect(leader.conditions()['shared-name-empty']).toContain('of a, b, c, d, e, and 2 more;')
+})
+
+test('the problems of a stream stand until the next one has brought every service', async () => {
+  const first = await active()
+  await first.send(service('a', [instance('other', 1)]))
+  const second = leader.connect()
+  await second.send(list('a'))
+  expect(codes()).toEqual(['peering-incomplete'])
+  await second.send(service('a', []))
+  expect(codes()).toEqual([])
+})
+
+test('the sweep deletes the rows of a former peer in small entries, and no others', async () => {
+  const far = await active()
+  await far.send(service('a', instances('a', 1, 250)))
+  await leader
+    .accept('west')
+    .connect({ name: 'west' })
+    .send(list('b'), service('b', [instance('b', 1)]))
+  leader.delete()
+  const { index } = leader.registry
+  await leader.pass()
+  expect([leader.rows(), leader.registry.index - index]).toEqual([['b-1'], 3])
 })

@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto'
 import { duplexPair } from 'node:stream'
 import { gates } from '../../../src/base/format-level.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
-import { silentMetrics } from '../../../src/base/metrics.ts'
+import { silentMetrics, type LabelledValue } from '../../../src/base/metrics.ts'
 import { seededRandom } from '../../../src/base/random.ts'
 import { stopAll } from '../../../src/base/stop.ts'
 import { loadConfig } from '../../../src/config/load.ts'
@@ -15,18 +15,36 @@ import type { Links } from '../../../src/features/peering/link/links.ts'
 import { Session } from '../../../src/features/peering/link/session.ts'
 import { sweepTask } from '../../../src/features/peering/link/sweep.ts'
 import { openHub, openLinks, type NamespaceLinks } from '../../../src/features/peering/link/wiring.ts'
-import { Channel, messageBytesMax } from '../../../src/features/peering/protocol/channel.ts'
+import { Channel, messageBytesMax, type Call } from '../../../src/features/peering/protocol/channel.ts'
 import { decode, encode } from '../../../src/features/peering/protocol/messages.ts'
 import type { CallStatus } from '../../../src/features/peering/protocol/peer-error.ts'
 import { importTable } from '../../../src/features/peering/state/imports.ts'
 import type { Peering, PeeringPatch } from '../../../src/features/peering/state/peerings.ts'
 import type { Frame } from '../../../src/gen/peering/Frame.ts'
+import type { GossipPool } from '../../../src/gossip/index.ts'
 import { LocalRegistry } from '../../support/local-registry.ts'
 import { ManualClock } from '../../support/manual-clock.ts'
 import { settle } from '../../support/settle.ts'
 import { repeatOn } from '../../support/task-loop.ts'
 
 const host = { name: 'n1', addresses: [{ on: 'eth0', ip: '10.0.0.4' }] }
+
+/** Turns the acceptor of `Leader.accept` into a dialer. */
+export const asDialer = {
+  privateKey: '',
+  activeHash: '',
+  streamSecret: 'the-secret',
+  peerId: 'far-id',
+} as const
+
+/** A leader with this flag does not dial, so the test provides its streams. */
+export const withoutDialing = '-hcl=peering { enabled = false }'
+
+/** The gossip pool of a server that knows no other. */
+export const lonePool = {
+  self: () => ({ status: 'left', tags: {} }),
+  member: () => undefined,
+} as unknown as GossipPool
 
 export class Leader {
   readonly clock = new ManualClock()
@@ -35,7 +53,10 @@ export class Leader {
   readonly namespace: NamespaceLinks
   readonly links: Links
   readonly hub: Hub
+  readonly gauges = new Map<string, () => readonly LabelledValue[]>()
   quotaBytes = Infinity
+  /** What all records take of it. */
+  usedBytes = 0
   #stop = (): void => {}
 
   constructor(...flags: string[]) {
@@ -44,12 +65,13 @@ export class Leader {
     registry.nowMs = () => 1_000_000 + clock.nowMs()
     registry.newId = randomUUID
     registry.apply({ type: 'raise-format-level', level: gates.peering })
-    const usageOf = () => ({ state: registry.state, usedBytes: 0, limitBytes: this.quotaBytes })
+    const usageOf = () => ({ state: registry.state, usedBytes: this.usedBytes, limitBytes: this.quotaBytes })
+    const metrics = { ...silentMetrics, labelledGauge: this.gauges.set.bind(this.gauges) }
     this.ports = {
       config,
       registry,
       namespaces: { ...registry.namespaces, usageOf },
-      tools: { clock, log: silentLogger, metrics: silentMetrics, random: seededRandom(1) },
+      tools: { clock, log: silentLogger, metrics, random: seededRandom(1) },
       conditions: { add() {} },
     } as unknown as ServerPorts
     this.hub = openHub(this.ports)
@@ -91,11 +113,11 @@ export class Leader {
   }
 
   /** Lets time pass, and everything that is due run. */
-  async pass(ms = 100): Promise<void> {
-    for (let left = ms; ; left -= 1_000) {
+  async pass(ms = 100, stepMs = 1_000): Promise<void> {
+    for (let left = ms; ; left -= stepMs) {
       for (let turn = 0; turn < 3; turn++) await settle()
       if (left <= 0) return
-      this.clock.advance(Math.min(left, 1_000))
+      this.clock.advance(Math.min(left, stepMs))
     }
   }
 
@@ -111,22 +133,49 @@ export class Leader {
     )
   }
 
-  connect({ name = 'east', reads = true } = {}): FarEnd {
-    const [near, far] = duplexPair()
-    const end = new FarEnd(
+  link(name = 'east'): Link {
+    return this.links.openLink(this.peering(name)) as Link
+  }
+
+  delete(name = 'east'): void {
+    this.registry.apply({ type: 'change-peering', verb: 'delete', name, id: this.peering(name).id })
+  }
+
+  /** Later writes wait until the returned function is called. */
+  holdWrites(): () => void {
+    const write = this.registry.write.bind(this.registry)
+    const gate = Promise.withResolvers<void>()
+    this.registry.write = (command) => gate.promise.then(() => write(command))
+    return gate.resolve
+  }
+
+  /** The same for read barriers. */
+  holdBarriers(): () => void {
+    const gate = Promise.withResolvers<void>()
+    this.registry.barrier = gate.promise
+    return gate.resolve
+  }
+
+  /** Our end of a call, and the peer's. */
+  newCall(): { readonly call: Call; readonly far: FarEnd } {
+    const [near, other] = duplexPair()
+    const far = new FarEnd(
       this,
-      new Channel({ stream: far, status: () => undefined, close: () => far.end() }),
+      new Channel({ stream: other, status: () => undefined, close: () => other.end() }),
     )
     const close = (status: CallStatus): void => {
-      end.status = status
+      far.status = status
       near.end()
     }
-    const peering = this.peering(name)
-    const link = this.links.openLink(peering) as Link
-    const channel = new Channel({ stream: near, status: () => undefined, close })
-    void link.run(new Session({ link, channel }, this.namespace.sessionPorts))
-    if (reads) end.startReading()
-    return end
+    return { call: { stream: near, status: () => far.sentStatus, close }, far }
+  }
+
+  connect({ name = 'east', reads = true } = {}): FarEnd {
+    const { call, far } = this.newCall()
+    const link = this.link(name)
+    void link.run(new Session({ link, channel: new Channel(call) }, this.namespace.sessionPorts))
+    if (reads) far.startReading()
+    return far
   }
 }
 
@@ -134,6 +183,8 @@ export class FarEnd {
   readonly received: Frame[] = []
   /** Set when the leader has ended the stream. */
   status: CallStatus | undefined
+  /** What `hangUp` has told the leader. */
+  sentStatus: CallStatus | undefined
   readonly channel: Channel
   readonly #leader: Leader
 
@@ -162,7 +213,8 @@ export class FarEnd {
     }
   }
 
-  async hangUp(): Promise<void> {
+  async hangUp(status?: CallStatus): Promise<void> {
+    this.sentStatus = status
     this.channel.call.stream.end()
     await this.#leader.pass()
   }

@@ -66,6 +66,10 @@ export const cores: Readonly<Record<string, Core>> = {
     tests: ['namespaces/server/*', 'namespaces/quota'],
   },
   'namespace-dns': { sources: ['namespaces/dns/*'], tests: ['namespaces/dns/*'] },
+  peering: {
+    sources: ['features/peering/{core,link,protocol,state,transport}/*'],
+    tests: ['features/peering/*'],
+  },
   lock: { sources: ['cli/lock/*'], tests: ['cli/lock', 'cli/lock/*'] },
 }
 

@@ -1,0 +1,190 @@
+/** Which addresses a dialer tries, when, and what it reports. */
+import { expect, onTestFinished, test } from 'vitest'
+import { failure } from '../../../src/base/failure.ts'
+import { Dialer } from '../../../src/features/peering/link/dialer.ts'
+import { Session } from '../../../src/features/peering/link/session.ts'
+import { Channel } from '../../../src/features/peering/protocol/channel.ts'
+import { methods } from '../../../src/features/peering/protocol/messages.ts'
+import { notLeader, PeerError } from '../../../src/features/peering/protocol/peer-error.ts'
+import type { PeeringPatch } from '../../../src/features/peering/state/peerings.ts'
+import { roleOf, type DialerRole } from '../../../src/features/peering/state/peerings.ts'
+import type { CallTarget } from '../../../src/features/peering/transport/transport.ts'
+import { list } from './far-side.ts'
+import { asDialer, Leader, withoutDialing, type FarEnd } from './world.ts'
+
+/** A promise delays the connection. Addresses without an answer have a closed port. */
+type Answer = PeerError | 'accepts' | Promise<unknown>
+
+async function dialing(
+  patch: PeeringPatch,
+  answers: Record<string, Answer> = {},
+  leader = new Leader(withoutDialing),
+) {
+  leader.accept('east', { ...asDialer, serverName: 'far.name', roots: ['root'], ...patch }).lead()
+  onTestFinished(() => leader.stop())
+  const { registry, clock, hub, namespace } = leader
+  const link = leader.link()
+  const attempts: { address: string; atMs: number; target: CallTarget }[] = []
+  const ends: FarEnd[] = []
+  const running = new Dialer({
+    link,
+    role: roleOf(leader.peering()) as DialerRole,
+    registry,
+    clock,
+    leaderAddresses: () => hub.leaderAddresses(),
+    newStream: (channel) => new Session({ link, channel }, namespace.sessionPorts),
+    async connect(target, { address }) {
+      attempts.push({ address, atMs: clock.nowMs(), target })
+      const answer = await (answers[address] ?? new PeerError('closed-port', 'cannot connect'))
+      if (answer instanceof PeerError) throw answer
+      const { call, far } = leader.newCall()
+      far.startReading()
+      ends.push(far)
+      return new Channel(call)
+    },
+  }).run()
+  await leader.pass(0)
+  return {
+    leader,
+    link,
+    attempts,
+    running,
+    far: () => ends.at(-1) as FarEnd,
+    /** The addresses since the last call. */
+    tried: () => attempts.splice(0).map(({ address }) => address),
+  }
+}
+
+test('it tries the addresses in turn, and stays with the first that takes its stream', async () => {
+  const { leader, attempts, far } = await dialing(
+    { addresses: ['a:1', 'a:1', 'b:1', 'c:1'] },
+    { 'b:1': 'accepts' },
+  )
+  await far().stayFor(20_000)
+  const target = { serverName: 'far.name', roots: ['root'], method: methods.stream }
+  expect(attempts).toEqual(['a:1', 'b:1'].map((address) => ({ address, atMs: 0, target })))
+  expect(far().received[0]).toEqual({
+    open: { peerId: 'far-id', streamSecret: 'the-secret', origin: { datacenter: 'dc1' } },
+  })
+  expect(leader.peering().state).toBe('ACTIVE')
+})
+
+test.each<[string, PeeringPatch, string[]]>([
+  ['manual addresses', { manualAddresses: ['m:1'] }, ['m:1']],
+  ['a half in our own datacenter', { pairedNamespace: 'default', peerId: 'own' }, ['127.0.0.1:8303']],
+])('with %s, it ignores the stored addresses', async (_, patch, expected) => {
+  const { tried } = await dialing({ addresses: ['a:1'], ...patch })
+  expect(tried()).toEqual(expected)
+})
+
+test('each round uses the newest addresses and roots, and forgets the failures of former addresses', async () => {
+  const denied = new PeerError('denied', 'no')
+  const { leader, link, attempts } = await dialing({ addresses: ['a:1'] }, { 'a:1': denied })
+  leader.update({ addresses: ['b:1'], roots: ['newer'] })
+  await leader.pass()
+  expect(attempts.at(-1)).toMatchObject({ address: 'b:1', target: { roots: ['newer'] } })
+  expect(link.lastError).toMatch(/^b:1: cannot connect; the port is closed/)
+})
+
+test.each<[string, PeeringPatch, Record<string, Answer>, string[]]>([
+  ['an unknown leader, after the known servers', {}, { 'a:1': notLeader('l:1') }, ['a:1', 'b:1', 'l:1']],
+  ['a known leader once', {}, { 'b:1': notLeader('a:1') }, ['a:1', 'b:1']],
+  [
+    'only one unknown leader',
+    {},
+    { 'a:1': notLeader('l:1'), 'b:1': notLeader('l:2'), 'l:1': notLeader('l:3') },
+    ['a:1', 'b:1', 'l:1'],
+  ],
+  ['no hint that is not an address', {}, { 'a:1': notLeader('l/1') }, ['a:1', 'b:1']],
+  ['no hint beside manual addresses', { manualAddresses: ['m:1'] }, { 'm:1': notLeader('l:1') }, ['m:1']],
+])('a round dials %s', async (_, patch, answers, expected) => {
+  const { tried } = await dialing({ addresses: ['a:1', 'b:1'], ...patch }, answers)
+  expect(tried()).toEqual(expected)
+})
+
+test('it follows the hint with which a follower ends the call', async () => {
+  const { tried, far } = await dialing({ addresses: ['a:1'] }, { 'a:1': 'accepts', 'l:1': 'accepts' })
+  await far().hangUp({ code: 9, text: notLeader('l:1').message })
+  expect(tried()).toEqual(['a:1', 'l:1'])
+})
+
+test('the delay between rounds is a quarter of the outage, from 100 ms to 5 s', async () => {
+  const { leader, attempts } = await dialing({ addresses: ['a:1'] })
+  await leader.pass(1_000, 5)
+  expect(attempts.splice(0).map(({ atMs }) => atMs)).toEqual([0, 100, 200, 300, 400, 500, 625, 785, 985])
+  await leader.pass(40_000)
+  const [before, last] = attempts.slice(-2).map(({ atMs }) => atMs) as [number, number]
+  expect(last - before).toBe(5_000)
+})
+
+test.each([
+  ['that has lasted 5 s ends', [list()], 5_000, 1],
+  ['that ends sooner does not end', [list()], 4_000, 0],
+  ['without an answer does not end', [], 10_000, 0],
+])('a stream %s the backoff', async (_, frames, lastsMs, attemptsSoon) => {
+  const answers: Record<string, Answer> = {}
+  const { leader, tried, far } = await dialing({ addresses: ['a:1'] }, answers)
+  await leader.pass(30_000)
+  answers['a:1'] = 'accepts'
+  await leader.pass(5_000)
+  await far().send(...frames)
+  await leader.pass(lastsMs)
+  tried()
+  await far().hangUp()
+  expect(tried()).toHaveLength(attemptsSoon)
+  await leader.pass(5_000)
+  expect(tried()).toHaveLength(1 - attemptsSoon)
+})
+
+test('the most telling failure explains the link, until a stream has worked', async () => {
+  const answers: Record<string, Answer> = { 'a:1': new PeerError('certificate', 'wrong'), 'b:1': notLeader() }
+  const { leader, link, far } = await dialing({ addresses: ['a:1', 'b:1'] }, answers)
+  expect(link.lastError).toMatch(/^a:1: wrong; another server/)
+  answers['b:1'] = 'accepts'
+  await leader.pass()
+  await far().send(list())
+  answers['a:1'] = new Promise(() => {})
+  await far().hangUp()
+  expect(link.lastError).toMatch(/^b:1: the connection was closed/)
+})
+
+test('a secret that the peer quotes is hidden', async () => {
+  const { link, far } = await dialing({ addresses: ['a:1'] }, { 'a:1': 'accepts' })
+  await far().hangUp({ code: 7, text: 'the-secret is not the-secret' })
+  expect(link.lastError).toMatch(/^a:1: the peer says: \(hidden\) is not \(hidden\); the secret is used/)
+})
+
+test('it dials only after a read barrier, and tries again if that fails', async () => {
+  const leader = new Leader(withoutDialing)
+  const barrier = Promise.withResolvers<void>()
+  leader.registry.barrier = barrier.promise
+  const { tried } = await dialing({ addresses: ['a:1'] }, {}, leader)
+  barrier.reject(failure('raft.no-leader'))
+  await leader.pass()
+  expect(tried()).toEqual([])
+  leader.registry.barrier = undefined
+  await leader.pass()
+  expect(tried()).toEqual(['a:1'])
+})
+
+test('a connection that opens after the link has closed gets no secret, and is the last', async () => {
+  const connecting = Promise.withResolvers<void>()
+  const { leader, tried, far, running } = await dialing(
+    { addresses: ['a:1', 'b:1'] },
+    { 'a:1': connecting.promise },
+  )
+  leader.stop()
+  connecting.resolve()
+  await running
+  await leader.pass()
+  expect([far().received, far().status?.code, tried(), leader.clock.pending]).toEqual([[], 0, ['a:1'], 0])
+})
+
+test('it stops when the peer has deleted its half, before that is stored', async () => {
+  const answers = { 'a:1': notLeader('l:1'), 'b:1': 'accepts' } as const
+  const { leader, tried, far, running } = await dialing({ addresses: ['a:1', 'b:1'] }, answers)
+  leader.holdWrites()
+  await far().send({ terminated: {} })
+  await running
+  expect(tried()).toEqual(['a:1', 'b:1'])
+})
