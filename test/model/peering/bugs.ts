@@ -1,4 +1,4 @@
-/** Planted bugs in the reading of shared names, each with a short plan that must find it. */
+/** Planted bugs in imports and shared names, each with a short plan that must find it. */
 import type { SourceEdit } from '../../cluster-sim/host/world.ts'
 import type { Operation } from '../spec/peering.ts'
 
@@ -15,7 +15,27 @@ const sharing: readonly Operation[] = [
   { type: 'share', names: ['web'] },
 ]
 
+const withHost: readonly Operation[] = [
+  { type: 'add-host', service: 'web' },
+  { type: 'peer' },
+  { type: 'export', names: ['web'] },
+]
+
 export const bugs = {
+  'export-ignores-the-checks-of-its-host': {
+    file: 'src/features/peering/core/export-message.ts',
+    find: 'worstStatus(checks)',
+    replace: "worstStatus(checks.filter(({ serviceId }) => serviceId !== ''))",
+    operations: [...withHost, { type: 'host-dies' }],
+    finding: /step 4: .*web.* is \[9003/,
+  },
+  'import-ignores-the-host': {
+    file: 'src/features/peering/core/import-diff.ts',
+    find: 'sameContent(before.node, after.node) &&',
+    replace: '',
+    operations: [...withHost, { type: 'move-host', address: '192.0.2.2' }],
+    finding: /step 4: .* is \[9003 passing at 192\.0\.2\.1\]/,
+  },
   'host-without-servers-prefers-its-own-instances': {
     file: 'src/features/cache/client/directory.ts',
     find: '!held.entry.isShared && (listed',

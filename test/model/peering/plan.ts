@@ -4,6 +4,7 @@ import type { Plan, Step } from '../run/topic.ts'
 import {
   apply,
   firstWorld,
+  hostAddresses,
   isLinked,
   portOf,
   services,
@@ -14,19 +15,43 @@ import {
 
 export type PeeringPlan = Plan<Step<Operation>>
 
+/** Besides those of the external host. */
 const stepsPerRun = 45
 
 export function planOf(seed: number, hasAccessControl: boolean): PeeringPlan {
   const dice = new Dice(seed)
+  // The external host has dice of its own, so that a seed keeps its other steps.
+  const hostDice = new Dice(seed + 1)
   const steps: Step<Operation>[] = []
   let world = firstWorld
-  while (steps.length < stepsPerRun) {
-    const operation = draw(dice, world)
-    if (!isPossible(world, operation) || (operation.type === 'permit' && !hasAccessControl)) continue
+  const add = (operation: Operation): void => {
     steps.push({ operation, isQuiet: true })
     world = apply(world, operation)
   }
+  for (let count = 0; count < stepsPerRun;) {
+    const operation = draw(dice, world)
+    if (!isPossible(world, operation) || (operation.type === 'permit' && !hasAccessControl)) continue
+    add(operation)
+    count++
+    while (world.hasServers && hostDice.chance(isHostExported(world) ? 0.55 : 0.08))
+      add(drawForHost(hostDice, world))
+  }
   return { seed, hasAccessControl, steps }
+}
+
+/** Or could be, if there is none. */
+export function isHostExported(world: World): boolean {
+  const { exports, externalHost } = world
+  return (
+    isLinked(world) && exports.some((name) => !externalHost || name === '*' || name === externalHost.service)
+  )
+}
+
+function drawForHost(dice: Dice, { externalHost: host, exports }: World): Operation {
+  if (!host) return { type: 'add-host', service: exports.find((name) => name !== '*') ?? dice.pick(services) }
+  if (dice.chance(0.15)) return { type: 'remove-host' }
+  if (dice.chance(0.6)) return { type: host.isAlive ? 'host-dies' : 'host-returns' }
+  return { type: 'move-host', address: dice.pick(hostAddresses.filter((each) => each !== host.address)) }
 }
 
 function draw(dice: Dice, world: World): Operation {
@@ -67,6 +92,13 @@ function isPossible(world: World, operation: Operation): boolean {
     case 'report':
     case 'deregister':
       return isRegistered(world, operation)
+    case 'add-host':
+      return world.hasServers && !world.externalHost
+    case 'move-host':
+    case 'host-dies':
+    case 'host-returns':
+    case 'remove-host':
+      return world.hasServers && world.externalHost !== undefined
     case 'start-servers':
       return !world.hasServers
     case 'peer':

@@ -1,4 +1,4 @@
-/** The entry points of the importer. A row is the port of an instance, and its status where the answer has one. */
+/** The entry points of the importer. A row is the port of an instance, and its status and the external host's address where the answer has them. */
 import { DnsClient } from '../../support/dns-client.ts'
 import { readEvents } from '../../support/event-reader.ts'
 import { following, type Read } from '../registry/readers/reader.ts'
@@ -14,7 +14,7 @@ import {
   type Service,
   type World,
 } from '../spec/peering.ts'
-import { limitedToken, peerName } from './user.ts'
+import { externalNode, limitedToken, peerName } from './user.ts'
 
 export interface Reader {
   readonly name: string
@@ -36,7 +36,7 @@ interface Subject {
 }
 
 interface HealthJson {
-  readonly Node: { readonly Node: string }
+  readonly Node: { readonly Node: string; readonly Address: string }
   readonly Service: { readonly ID: string; readonly Port: number }
   readonly Checks: readonly { readonly Status: string }[]
 }
@@ -51,15 +51,18 @@ const ports = (instances: readonly Instance[]): string[] => instances.map((each)
 const isUsable = ({ status }: Instance): boolean => status !== 'critical'
 const isPassing = ({ status }: Instance): boolean => status === 'passing'
 
-function healthRow({ Service, Checks }: HealthJson): string {
+const rowOf = (port: number, status: string, hostAddress: string | undefined): string =>
+  `${port} ${status}${hostAddress ? ` at ${hostAddress}` : ''}`
+
+function healthRow({ Node, Service, Checks }: HealthJson): string {
   const worst = ['critical', 'warning'].find((status) => Checks.some(({ Status }) => Status === status))
-  return `${Service.Port} ${worst ?? 'passing'}`
+  return rowOf(Service.Port, worst ?? 'passing', Node.Node === externalNode ? Node.Address : undefined)
 }
 
 const health: Endpoint = {
   target: (service) => `health/service/${service}?`,
   rowsOf: (rows: HealthJson[]) => rows.map(healthRow),
-  expected: (instances) => instances.map((each) => `${portOf(each)} ${each.status}`),
+  expected: (instances) => instances.map((each) => rowOf(portOf(each), each.status, each.hostAddress)),
 }
 const passing: Endpoint = {
   ...health,

@@ -1,6 +1,6 @@
 /** What the seed of CI must meet. Each is a rule about a step and the world before it. */
 import { apply, firstWorld, instancesOf, isRefused, type Operation, type World } from '../spec/peering.ts'
-import type { PeeringPlan } from './plan.ts'
+import { isHostExported, type PeeringPlan } from './plan.ts'
 
 const hasSharedImports = (world: World): boolean =>
   world.sharedNames.some((name) => instancesOf(world, name, 'plain').length > 0)
@@ -24,6 +24,9 @@ export const situations: Readonly<Record<string, (before: World, operation: Oper
   'sharing ends': (world, operation) =>
     operation.type === 'share' && hasSharedImports(world) && !hasSharedImports(apply(world, operation)),
   'sharing is refused': isRefused,
+  'an exported host dies': (world, { type }) => type === 'host-dies' && isHostExported(world),
+  'an exported host returns': (world, { type }) => type === 'host-returns' && isHostExported(world),
+  'an exported host changes its address': (world, { type }) => type === 'move-host' && isHostExported(world),
 }
 
 export function situationsIn({ steps }: PeeringPlan): string[] {

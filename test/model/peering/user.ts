@@ -4,10 +4,12 @@ import type { Site } from '../registry/site.ts'
 import { json, send } from '../run/http.ts'
 import { createNamespace } from '../run/namespace.ts'
 import {
+  apply,
   firstWorld,
   isLinked,
   portOf,
   services,
+  type ExternalHost,
   type Operation,
   type Place,
   type Service,
@@ -17,6 +19,7 @@ import {
 
 export const limitedToken = '5c1e0d6a-0000-4000-8000-000000000002'
 export const peerName = 'east'
+export const externalNode = 'external'
 
 /** By the side that has the peering. */
 const peeringNames = { importer: peerName, exporter: 'west' }
@@ -82,6 +85,13 @@ export class User {
         })
       case 'deregister':
         return this.#atHost(operation, `service/deregister/${idOf(operation)}`)
+      case 'add-host':
+      case 'move-host':
+      case 'host-dies':
+      case 'host-returns':
+        return this.#registerHost(apply(before, operation).externalHost as ExternalHost)
+      case 'remove-host':
+        return this.#ask('exporter', 'PUT /v1/catalog/deregister', { Node: externalNode })
       case 'export':
         return this.#ask('exporter', `PUT /v1/peering/${peeringNames.exporter}`, { Exports: operation.names })
       case 'permit':
@@ -105,6 +115,16 @@ export class User {
         return this.#recover(before)
       }
     }
+  }
+
+  #registerHost({ service, isAlive, address }: ExternalHost): Promise<unknown> {
+    const place = { side: 'exporter', service, number: 3 } as const
+    return this.#ask('exporter', 'PUT /v1/catalog/register', {
+      Node: externalNode,
+      Address: address,
+      Service: { ID: `${service}-3`, Service: service, Port: portOf(place) },
+      Check: { CheckID: 'alive', Name: 'alive', Status: isAlive ? 'passing' : 'critical' },
+    })
   }
 
   async #peer(): Promise<void> {

@@ -12,8 +12,19 @@ export interface Place {
   readonly number: 1 | 2
 }
 
-export interface Instance extends Place {
+export interface Instance extends Omit<Place, 'number'> {
+  /** 3 is on the external host. */
+  readonly number: Place['number'] | 3
   readonly status: Status
+  /** Only of the external host. */
+  readonly hostAddress?: string
+}
+
+/** An exporting host without an agent, so that it can change its address. Its instance has no check of its own. */
+export interface ExternalHost {
+  readonly service: Service
+  readonly isAlive: boolean
+  readonly address: string
 }
 
 export interface World {
@@ -21,6 +32,7 @@ export interface World {
   readonly instances: readonly Instance[]
   /** As the servers know them, or last knew them. */
   readonly inCatalog: readonly Instance[]
+  readonly externalHost: ExternalHost | undefined
   /** The sides that have a peering. One alone is terminated. */
   readonly halves: readonly Side[]
   readonly exports: readonly (Service | '*')[]
@@ -31,16 +43,22 @@ export interface World {
 }
 
 export type Operation =
-  | ({ readonly type: 'register' | 'report' } & Instance)
+  | ({ readonly type: 'register' | 'report'; readonly status: Status } & Place)
   | ({ readonly type: 'deregister' } & Place)
+  | { readonly type: 'add-host'; readonly service: Service }
+  | { readonly type: 'move-host'; readonly address: string }
+  | { readonly type: 'host-dies' | 'host-returns' | 'remove-host' }
   | { readonly type: 'export'; readonly names: World['exports'] }
   | { readonly type: 'share' | 'permit'; readonly names: readonly Service[] }
   | { readonly type: 'delete-peering'; readonly side: Side }
   | { readonly type: 'peer' | 'restart-leader' | 'stop-servers' | 'start-servers' }
 
+export const hostAddresses = ['192.0.2.1', '192.0.2.2', '192.0.2.3'] as const
+
 export const firstWorld: World = {
   instances: [],
   inCatalog: [],
+  externalHost: undefined,
   halves: [],
   exports: [],
   sharedNames: [],
@@ -48,7 +66,7 @@ export const firstWorld: World = {
   hasServers: true,
 }
 
-export const portOf = ({ side, service, number }: Place): number =>
+export const portOf = ({ side, service, number }: Omit<Instance, 'status'>): number =>
   (side === 'exporter' ? 9_000 : 1_000) + 10 * services.indexOf(service) + number
 
 export const isLinked = ({ halves }: World): boolean => halves.length === 2
@@ -65,7 +83,7 @@ export function apply(world: World, operation: Operation): World {
   return next.hasServers ? { ...next, inCatalog: next.instances } : next
 }
 
-function changeOf({ instances, halves }: World, operation: Operation): Partial<World> {
+function changeOf({ instances, halves, externalHost: host }: World, operation: Operation): Partial<World> {
   const without = (place: Place): Instance[] => instances.filter((each) => portOf(each) !== portOf(place))
   switch (operation.type) {
     case 'register':
@@ -73,6 +91,15 @@ function changeOf({ instances, halves }: World, operation: Operation): Partial<W
       return { instances: [...without(operation), operation] }
     case 'deregister':
       return { instances: without(operation) }
+    case 'add-host':
+      return { externalHost: { service: operation.service, isAlive: true, address: hostAddresses[0] } }
+    case 'move-host':
+      return { externalHost: host && { ...host, address: operation.address } }
+    case 'host-dies':
+    case 'host-returns':
+      return { externalHost: host && { ...host, isAlive: operation.type === 'host-returns' } }
+    case 'remove-host':
+      return { externalHost: undefined }
     case 'export':
       return { exports: operation.names }
     case 'share':
@@ -103,5 +130,13 @@ export function instancesOf(world: World, service: Service, naming: Naming): Ins
     all.filter((each) => each.side === side && each.service === service)
   if (!meansPeer(world, service, naming)) return of('importer', world.instances)
   const isExported = world.exports.includes(service) || world.exports.includes('*')
-  return isLinked(world) && isExported ? of('exporter', world.inCatalog) : []
+  return isLinked(world) && isExported ? of('exporter', [...world.inCatalog, ...onExternalHost(world)]) : []
+}
+
+function onExternalHost({ externalHost }: World): Instance[] {
+  if (!externalHost) return []
+  const { service, isAlive, address } = externalHost
+  return [
+    { side: 'exporter', service, number: 3, status: isAlive ? 'passing' : 'critical', hostAddress: address },
+  ]
 }
