@@ -44,10 +44,32 @@ async function fillProd(): Promise<void> {
   ids.query = JSON.parse(await write('POST /v1/query', query)).ID
 }
 
+/** Prod imports a marked service from a third namespace, shares its name, and exports all of its own. */
+async function peerProd(): Promise<void> {
+  const inFar = (line: string, body: object) => must(server, line.replace(' /v1/', ' /ns/far/v1/'), body)
+  const imported = `${mark}-import`
+  await must(server, 'PUT /v1/namespace', { Name: 'far' })
+  await inFar('PUT /v1/catalog/register', {
+    Node: 'far-1',
+    Address: `${net}.6`,
+    Service: { Service: imported },
+  })
+  const token = JSON.parse(await inFar('POST /v1/peering/token', { PeerName: 'prod' }))
+  await must(server, inProd('POST /v1/peering/establish'), { PeerName: 'web', ...token })
+  await inFar('PUT /v1/peering/prod', { Exports: [imported] })
+  await must(server, inProd('PUT /v1/peering/web'), { Exports: ['*'], SharedNames: [imported] })
+  await eventually('prod has its import', async () =>
+    (await must(server, inProd(`GET /v1/health/service/${imported}`))).includes('far-1'),
+  )
+}
+
 async function contentsOfProd(): Promise<readonly string[]> {
   const paths =
     'kv/?recurse session/list query internal/ui/nodes health/state/any catalog/overrides health/silences agent/services agent/checks'
-  return Promise.all(paths.split(' ').map((path) => must(client, `GET /ns/prod/v1/${path}`)))
+  const peerings: Record<string, unknown>[] = JSON.parse(await must(client, 'GET /ns/prod/v1/peerings'))
+  const lists = peerings.map(({ ID, State, Exports, SharedNames }) => [ID, State, Exports, SharedNames])
+  const records = await Promise.all(paths.split(' ').map((path) => must(client, `GET /ns/prod/v1/${path}`)))
+  return [...records, JSON.stringify(lists)]
 }
 
 type Request = readonly [rest: string, body?: object | string]
@@ -74,8 +96,8 @@ const samples = (): readonly (readonly [RegExp, ...Request[]])[] => [
   [/session.(destroy|renew|info)/, [ids.session]],
   [/node(-services)?\/$/, ['db-1'], ['web-1?registered&consistent'], ['web-1?stale']],
   [/health.state/, ['any']],
-  [/(health|catalog).service\/$/, ['web'], ['web?cached']],
-  [/catalog.(services|nodes)$/, [''], ['?stale']],
+  [/(health|catalog).service\/$/, ['web'], ['web?cached'], [`${mark}-import?peer=web`]],
+  [/catalog.(services|nodes)$/, [''], ['?stale'], ['?peer=web']],
   [
     /catalog.register/,
     ['', { Node: 'db-1', Address: `${net}.7` }],
@@ -99,6 +121,9 @@ const samples = (): readonly (readonly [RegExp, ...Request[]])[] => [
   [/internal.sync/, ['', { Node: 'db-1' }]],
   [/dns.resident/, [Buffer.from(`${net}.8`.split('.').map(Number)).toString('hex')]],
   [/watch.kv/, ['web?recurse']],
+  [/ui.peers/, [''], ['?imports-of=web']],
+  [/PUT .v1.peering/, ['web', { Exports: [] }]],
+  [/peering.token/, ['', { PeerName: 'new' }]],
   [/ui.graph/, ['?service=web'], ['']],
   [/check.run/, ['probe']],
   [/cache.stream/, ['', { subjects: [['service:web', '']] }]],
@@ -141,6 +166,7 @@ beforeAll(async () => {
   )
   tokens.none = await cluster.tokenWith('')
   await fillProd()
+  await peerProd()
   await must(client, 'PUT /ns/prod/v1/agent/check/register', {
     Name: 'probe',
     TCP: `${client.host}:8500`,
@@ -159,9 +185,7 @@ afterAll(() => cluster.stop())
 const namespaced = routes.all.filter(({ namespaces }) => namespaces === 'each')
 /** HTTP callers cannot use these. They are reached through the cache, the sync and the agent's routes. */
 const betweenAgents = /internal\/(sync|cluster-services|cache|search|namespace$)/
-/** These need the shared right `peering`, or a peer. `test/features/peering/api.test.ts` has their rights. */
-const ofPeerings = /peering|imported-services|ui\/peers/
-const usable = namespaced.filter(({ pattern }) => !betweenAgents.test(pattern) && !ofPeerings.test(pattern))
+const usable = namespaced.filter(({ pattern }) => !betweenAgents.test(pattern))
 const shows = ({ text }: Answer): boolean => text.includes(mark)
 
 /** This also fills the caches, from which the other tokens must get nothing. */
@@ -172,13 +196,24 @@ test('the reads show the records to a token for prod', async () => {
     const answers = await sendAll(route, tokens.prod, '/ns/prod')
     if (!answers.some(shows)) blind.push(`${route.pattern} ${answers[0]?.status}`)
   }
-  // The first needs a shared right. The others show no field that has the mark, so only the next test covers them.
+  // Those with 403 need a shared right. The others show no field that has the mark, so only the next test covers them.
   expect(blind).toEqual([
     '/v1/internal/ui/alerts 403',
     '/v1/catalog/consumers/ 200',
     '/v1/catalog/key-consumers/ 200',
     '/v1/internal/consumers/ 200',
+    '/v1/peerings 403',
+    '/v1/peering/ 403',
+    '/v1/imported-services 400',
   ])
+})
+
+test('with the shared right for peerings too, the token for prod sees the services of its peering', async () => {
+  const token = await cluster.tokenWith(
+    `peering = "read" namespace "prod" {\n${builtInPolicies[0]?.rules}\n}`,
+  )
+  for (const path of ['peerings', 'peering/web'])
+    expect(await must(client, `GET /ns/prod/v1/${path}`, undefined, token)).toContain(mark)
 })
 
 test.for(['dev', 'plain'] as const)(
@@ -221,12 +256,12 @@ test('shared rights for reading show no records of prod, apart from the streams 
   }
 })
 
-test('the writes succeed with a token for prod', async () => {
+test('the writes succeed with a token for prod, except those that need the shared right for peerings', async () => {
   const refused: string[] = []
   for (const route of usable.filter(({ method }) => method !== 'GET')) {
     await fillProd()
     const answers = await sendAll(route, tokens.prod, '/ns/prod', [client])
     if (answers[0]?.status !== 200) refused.push(`${route.pattern} ${answers[0]?.status}`)
   }
-  expect(refused).toEqual([])
+  expect(refused).toEqual(['', '', 'token', 'establish'].map((rest) => `/v1/peering/${rest} 403`))
 })
