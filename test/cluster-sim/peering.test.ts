@@ -13,3 +13,11 @@ test.each([4, ...ifFull(1, 2, 3, 700_001)])('with peers, seed %i keeps every pro
   const outcome = await worker.attempt({ plan: withPeers(planOf(seed)), bundles })
   expect(storyOf(outcome)).toMatch(/isPeered = true.*Every promise holds\.$/s)
 })
+
+test.each([[34, 2], ...ifFull([37, 2], [4, 8])] as const)(
+  'with peers, seed %i keeps every promise with only %i receipts',
+  async (seed, receipts) => {
+    const outcome = await worker.attempt({ plan: withPeers(planOf(seed, receipts)), bundles })
+    expect(storyOf(outcome)).toMatch(/writeReceipts = \d.*isPeered = true.*Every promise holds\.$/s)
+  },
+)

@@ -67,13 +67,9 @@ export const withBusyServers = (plan: Plan): Plan => ({
   settings: { ...plan.settings, hasBusyServers: true, writeEveryMs: 20_000 },
 })
 
-/**
- * The format levels that a plan may hold are too low for peering. And the exported services change so often
- * that a tiny limit for receipts would expire the stamp of every slow upload.
- */
+/** The format levels that a plan may hold are too low for peering. */
 export function withPeers(plan: Plan): Plan {
-  const needed = { isPeered: true, holdsFormatLevel: false, writeReceipts: 'default' } as const
-  return { ...plan, settings: { ...plan.settings, ...needed } }
+  return { ...plan, settings: { ...plan.settings, isPeered: true, holdsFormatLevel: false } }
 }
 
 /** The format levels that a plan may hold are too low for namespaces. */
