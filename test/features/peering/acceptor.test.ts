@@ -25,7 +25,7 @@ function acceptor(patch: PeeringPatch = {}) {
   async function call(method: string, message: Buffer, serverName = serverNameOf(id)): Promise<FarEnd> {
     const { call: near, far } = leader.newCall()
     const incoming = { ...near, method, serverName, admit: () => void admissions.push('transport') }
-    serveCall(incoming, { onAdmitted: () => void admissions.push('port') }, hub)
+    serveCall(incoming, { address: '10.9.0.2', onAdmitted: () => void admissions.push('port') }, hub)
     await far.send(message)
     return far
   }
@@ -195,4 +195,37 @@ test.each<[string, (far: FarEnd) => Promise<void>, RegExp]>([
   const { leader, dial } = acceptor()
   await end(await dial('old'))
   expect(leader.link().lastError).toMatch(text)
+})
+
+test('a refused secret is logged once, with its caller and its peering but without the secret', async () => {
+  const { leader, exchange, open, call } = acceptor({ tokenExpiresMs: 1 })
+  for (const secret of ['guess-1', 'guess-2']) await open(secret)
+  await call('/other', Buffer.alloc(0))
+  Object.assign(leader.registry, { namespace: 'dev' })
+  await exchange('token')
+  const refusal = (reason: string) => [
+    'warn',
+    `refused a connection to the peering port: ${reason}`,
+    { client: '10.9.0.2' },
+  ]
+  expect(leader.story()).toEqual([
+    refusal('the secret is wrong, for the peer east'),
+    refusal('the token has expired, for the peer east of the namespace dev'),
+  ])
+})
+
+test('the log has the start and the end of each stream, and the failure of one that never starts', async () => {
+  const { leader, dial } = acceptor()
+  await dial('old')
+  const working = await dial('old')
+  await working.stayFor(10_000)
+  await working.hangUp()
+  await dial('old')
+  await leader.pass(41_000)
+  const about = { peer: 'east', address: '10.9.0.2' }
+  expect(leader.story()).toEqual([
+    ['info', 'a peering stream has started', { ...about, role: 'acceptor' }],
+    ['info', 'a peering stream has ended', { ...about, seconds: 10, cause: 'the connection was closed' }],
+    ['warn', 'a peering has no stream', { peer: 'east', cause: expect.stringContaining('silent for 40 s') }],
+  ])
 })

@@ -32,7 +32,7 @@ async function dialing(
     registry,
     clock,
     leaderAddresses: () => hub.leaderAddresses(),
-    newStream: (channel) => new Session({ link, channel }, namespace.sessionPorts),
+    newStream: (channel, address) => new Session({ link, channel, address }, namespace.sessionPorts),
     async connect(target, { address }) {
       attempts.push({ address, atMs: clock.nowMs(), target })
       const answer = await (answers[address] ?? new PeerError('closed-port', 'cannot connect'))
@@ -187,4 +187,62 @@ test('it stops when the peer has deleted its half, before that is stored', async
   await far().send({ terminated: {} })
   await running
   expect(tried()).toEqual(['a:1', 'b:1'])
+})
+
+test('the log tells of each stream and each new cause, but not of followers, repetitions or the secret', async () => {
+  const answers: Record<string, Answer> = { 'a:1': notLeader() }
+  const { leader, far } = await dialing(
+    { addresses: ['a:1', 'b:1'] },
+    Object.assign(answers, { 'b:1': 'accepts' }),
+  )
+  await far().stayFor(10_000)
+  answers['b:1'] = new PeerError('certificate', 'wrong')
+  await far().hangUp({ code: 7, text: 'not the-secret' })
+  await leader.pass(20_000)
+  const about = { peer: 'east', address: 'b:1' }
+  const failed = (text: string) => [
+    'warn',
+    'a peering has no stream',
+    { peer: 'east', cause: expect.stringContaining(text) },
+  ]
+  expect(leader.story()).toEqual([
+    ['info', 'a peering stream has started', { ...about, role: 'dialer' }],
+    ['info', 'a peering stream has ended', { ...about, seconds: 10, cause: 'the peer says: not (hidden)' }],
+    failed('b:1: the peer says: not (hidden); the secret is used'),
+    failed('b:1: wrong; another server'),
+  ])
+})
+
+test('a cause is new again after a stream, and the end of a leadership is no failure', async () => {
+  const { leader, far } = await dialing({ addresses: ['a:1'] }, { 'a:1': 'accepts' })
+  for (let count = 0; count < 3; count++) {
+    await far().send(list())
+    if (count < 2) await far().hangUp()
+  }
+  leader.stop()
+  await leader.pass()
+  expect(
+    leader
+      .story()
+      .map(([level]) => level)
+      .join(' '),
+  ).toBe('info info warn info info warn info info')
+})
+
+test('a link logs twelve lines a minute, and then its newest cause with the number of omitted lines', async () => {
+  const answers: Record<string, Answer> = {}
+  const { leader } = await dialing({ addresses: ['a:1'] }, answers)
+  for (let count = 0; count < 50; count++) {
+    answers['a:1'] = new PeerError('ended', `error ${count}`)
+    await leader.pass(1_000)
+  }
+  expect(leader.story()).toHaveLength(12)
+  await leader.pass(30_000)
+  expect(leader.story()).toMatchObject([
+    [
+      'warn',
+      expect.any(String),
+      { cause: expect.stringContaining('error 49'), omittedLines: expect.any(Number) },
+    ],
+  ])
 })

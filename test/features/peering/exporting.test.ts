@@ -315,10 +315,12 @@ test('an idle exporter asks for no barrier, and one whose stream has ended watch
     return () => (watching.delete(entry), unwatch())
   }
   await far.hangUp()
+  await leader.pass(500, 100)
   const withoutStream = watching.size
   const next = leader.connect()
   await next.send(...subscriptions)
   await next.hangUp()
+  await leader.pass(500, 100)
   expect(watching.size).toBe(withoutStream)
 })
 

@@ -89,7 +89,7 @@ test('a peer that never reads its acknowledgements loses the stream', async () =
   leader = new Leader().accept().lead()
   const { call, far } = leader.newCall()
   const link = leader.link()
-  void link.run(new Session({ link, channel: new Channel(call) }, leader.namespace.sessionPorts))
+  void link.run(new Session({ link, channel: new Channel(call), address: '' }, leader.namespace.sessionPorts))
   for (let count = 0; count < 18; count++) call.stream.write(Buffer.alloc(2 ** 20))
   await far.send(list())
   expect(far.status?.text).toBe('the peer does not read')
@@ -100,7 +100,7 @@ test('a closed link takes no stream', () => {
   const link = leader.link()
   leader.stop()
   const channel = new Channel(leader.newCall().call)
-  expect(() => link.run(new Session({ link, channel }, leader.namespace.sessionPorts))).toThrow(
+  expect(() => link.run(new Session({ link, channel, address: '' }, leader.namespace.sessionPorts))).toThrow(
     'a closed link',
   )
 })

@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto'
 import { duplexPair } from 'node:stream'
 import { gates } from '../../../src/base/format-level.ts'
-import { silentLogger } from '../../../src/base/logger.ts'
+import { silentLogger, type Fields, type Logger } from '../../../src/base/logger.ts'
 import { silentMetrics, type LabelledValue } from '../../../src/base/metrics.ts'
 import { seededRandom } from '../../../src/base/random.ts'
 import { stopAll } from '../../../src/base/stop.ts'
@@ -29,6 +29,15 @@ import { repeatOn } from '../../support/task-loop.ts'
 
 const host = { name: 'n1', addresses: [{ on: 'eth0', ip: '10.0.0.4' }] }
 
+type LogLine = readonly [level: string, sentence: string, fields: Fields]
+
+const loggerFor = (lines: LogLine[], common: Fields = {}): Logger => ({
+  ...silentLogger,
+  info: (sentence, fields) => lines.push(['info', sentence, { ...common, ...fields }]),
+  warn: (sentence, fields) => lines.push(['warn', sentence, { ...common, ...fields }]),
+  child: (fields) => loggerFor(lines, { ...common, ...fields }),
+})
+
 /** Turns the acceptor of `Leader.accept` into a dialer. */
 export const asDialer = {
   privateKey: '',
@@ -53,6 +62,7 @@ export class Leader {
   readonly namespace: NamespaceLinks
   readonly links: Links
   readonly hub: Hub
+  readonly logged: LogLine[] = []
   readonly gauges = new Map<string, () => readonly LabelledValue[]>()
   quotaBytes = Infinity
   /** What all records take of it. */
@@ -71,7 +81,7 @@ export class Leader {
       config,
       registry,
       namespaces: { ...registry.namespaces, usageOf },
-      tools: { clock, log: silentLogger, metrics, random: seededRandom(1) },
+      tools: { clock, log: loggerFor(this.logged), metrics, random: seededRandom(1) },
       conditions: { add() {} },
     } as unknown as ServerPorts
     this.hub = openHub(this.ports)
@@ -127,6 +137,11 @@ export class Leader {
     return all.map(({ service, status }) => service.id + (status === 'passing' ? '' : `:${status}`))
   }
 
+  /** The lines about streams and callers since the last call. */
+  story(): LogLine[] {
+    return this.logged.splice(0).filter(([, sentence]) => !sentence.startsWith('the state of'))
+  }
+
   conditions(): Record<string, string> {
     return Object.fromEntries(
       this.namespace.diagnosis.conditions().map(({ code, message }) => [code, message]),
@@ -173,7 +188,9 @@ export class Leader {
   connect({ name = 'east', reads = true } = {}): FarEnd {
     const { call, far } = this.newCall()
     const link = this.link(name)
-    void link.run(new Session({ link, channel: new Channel(call) }, this.namespace.sessionPorts))
+    void link.run(
+      new Session({ link, channel: new Channel(call), address: '10.9.0.1' }, this.namespace.sessionPorts),
+    )
     if (reads) far.startReading()
     return far
   }

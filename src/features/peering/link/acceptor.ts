@@ -2,6 +2,7 @@
 import type { Socket } from 'node:net'
 import { InvariantViolation } from '../../../base/invariant.ts'
 import type { Registry } from '../../../ports/registry.ts'
+import type { Refusals } from '../../../rpc/refusals.ts'
 import { leaderMoved } from '../../../server/registry.ts'
 import { explainEnd } from '../core/remedies.ts'
 import { Channel, strangerBytesMax } from '../protocol/channel.ts'
@@ -29,11 +30,14 @@ export interface Callee {
 }
 
 export interface AcceptorPorts {
+  /** Not the log of a link, where a stranger could crowd out its story. */
+  readonly refusals: Pick<Refusals, 'add'>
   calleeOf(serverName: string): Callee | undefined
   leaderAddresses(): readonly string[]
 }
 
 export interface Caller {
+  readonly address: string
   /** Runs when the caller has presented the secret of a stream. */
   readonly onAdmitted: () => void
 }
@@ -41,7 +45,7 @@ export interface Caller {
 const denied = (): PeerError => new PeerError('denied', 'the secret is wrong')
 
 export function acceptPeer(socket: Socket, ports: AcceptorPorts, onAdmitted: () => void): void {
-  const caller = { onAdmitted }
+  const caller = { address: socket.remoteAddress ?? '', onAdmitted }
   acceptCall(socket, {
     identityOf: (serverName) => ports.calleeOf(serverName)?.identity,
     serve: (call) => serveCall(call, caller, ports),
@@ -51,8 +55,20 @@ export function acceptPeer(socket: Socket, ports: AcceptorPorts, onAdmitted: () 
 export function serveCall(call: IncomingCall, caller: Caller, ports: AcceptorPorts): void {
   serve(call, caller, ports).catch((error: unknown) => {
     if (error instanceof InvariantViolation) throw error
-    call.close(statusOf(refusalFor(error)))
+    const refusal = refusalFor(error)
+    if (refusal.kind === 'denied')
+      ports.refusals.add(
+        caller.address,
+        `${refusal.message}, for ${describe(ports.calleeOf(call.serverName))}`,
+      )
+    call.close(statusOf(refusal))
   })
+}
+
+function describe(callee: Callee | undefined): string {
+  if (!callee) return 'a peering that has just ended'
+  const { namespace } = callee.namespace.registry
+  return `the peer ${callee.peering.name}${namespace ? ` of the namespace ${namespace}` : ''}`
 }
 
 /** Our own errors may name servers and sizes, which are no business of a stranger. */
@@ -81,8 +97,10 @@ async function serve(call: IncomingCall, caller: Caller, ports: AcceptorPorts): 
   if (!link) throw notLeader()
   caller.onAdmitted()
   call.admit()
-  const stream = new Session({ link, channel }, namespace.sessionPorts)
+  const stream = new Session({ link, channel, address: caller.address }, namespace.sessionPorts)
   link.noteFailure(explainEnd(await link.run(stream)))
+  // The end of a stream that has started is in the log already.
+  if (!stream.view) link.logFailure()
 }
 
 /** The active secret stays valid until the new one is used, so that a lost reply breaks no working link. */

@@ -15,14 +15,14 @@ import type { Link, Stream } from './link.ts'
 const stableStreamMs = 5_000
 
 export interface DialerParts {
-  readonly link: Pick<Link, 'life' | 'record' | 'isTerminated' | 'run' | 'noteFailure'>
+  readonly link: Pick<Link, 'life' | 'record' | 'isTerminated' | 'run' | 'noteFailure' | 'logFailure'>
   readonly role: DialerRole
   readonly registry: Pick<Registry, 'datacenter' | 'readBarrier'>
   readonly clock: Clock
   /** Of our own datacenter. */
   readonly leaderAddresses: () => readonly string[]
   readonly connect: Connect
-  readonly newStream: (channel: Channel) => Stream
+  readonly newStream: (channel: Channel, address: string) => Stream
 }
 
 interface Outcome {
@@ -47,6 +47,7 @@ export class Dialer {
     const { link, clock } = this.#parts
     while (!this.#isOver()) {
       await this.#round()
+      link.logFailure()
       await pause(clock, roundDelayMs(clock.nowMs() - this.#outageSinceMs), link.life)
     }
   }
@@ -115,7 +116,7 @@ export class Dialer {
       origin: { datacenter: registry.datacenter },
     }
     channel.send(encode('Frame', { open }))
-    const stream = newStream(channel)
+    const stream = newStream(channel, address)
     const error = await link.run(stream)
     return { error, lastedMs: stream.view?.ageMs }
   }

@@ -29,21 +29,24 @@ interface HubParts {
   readonly address: Address
   readonly namespaces: Pick<Namespaces, 'root' | 'others'>
   readonly clock: Clock
+  readonly refusals: AcceptorPorts['refusals']
 }
 
 export class Hub implements AcceptorPorts {
   readonly isEnabled: boolean
   /** -1 if this server accepts no peers. */
   readonly port: number
+  readonly refusals: AcceptorPorts['refusals']
   readonly #namespaces: HubParts['namespaces']
   readonly #listener: Listener
   readonly #served = new Set<ServedNamespace>()
   #pool: GossipPool | undefined
   #creating = 0
 
-  constructor({ isEnabled, address, namespaces, clock }: HubParts) {
+  constructor({ isEnabled, address, namespaces, clock, refusals }: HubParts) {
     this.isEnabled = isEnabled
     this.port = address.port
+    this.refusals = refusals
     this.#namespaces = namespaces
     this.#listener = new Listener({
       address,

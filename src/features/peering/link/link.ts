@@ -5,6 +5,7 @@ import { invariant } from '../../../base/invariant.ts'
 import type { Repeat } from '../../../server/leader/task-loop.ts'
 import { toleratedMs, type StreamView } from '../core/status.ts'
 import { PeerError } from '../protocol/peer-error.ts'
+import type { LinkLog } from './link-log.ts'
 import type { LinkRecord } from './store.ts'
 
 export interface StreamStatus {
@@ -19,6 +20,8 @@ export interface StreamStatus {
 }
 
 export interface Stream extends StreamStatus {
+  /** Of the other side. */
+  readonly address: string
   /** Resolves with the reason why the stream has ended. */
   run(repeat: Repeat): Promise<PeerError>
   /** Calls `Link.release` before it returns. */
@@ -31,6 +34,7 @@ export type Traffic = 'heartbeat' | 'receive' | 'send'
 
 interface LinkParts {
   readonly record: LinkRecord
+  readonly log: LinkLog
   readonly repeat: Repeat
   readonly clock: Pick<Clock, 'nowMs'>
   readonly wallNowMs: () => number
@@ -97,7 +101,8 @@ export class Link {
   }
 
   /** The first message of the stream has arrived. */
-  noteAccepted(): void {
+  noteAccepted({ address }: Stream): void {
+    this.#parts.log.started(address)
     this.#parts.onChange()
   }
 
@@ -109,8 +114,9 @@ export class Link {
     this.#isTerminated = true
   }
 
-  release(stream: Stream): void {
+  release(stream: Stream, error: PeerError): void {
     invariant(stream === this.#stream, 'only the current stream of a link ends')
+    if (stream.view) this.#parts.log.ended(stream.address, stream.view.ageMs, error)
     this.#lastProblems = this.problems
     this.#stream = undefined
     this.#parts.onChange()
@@ -118,6 +124,12 @@ export class Link {
 
   noteFailure(cause: string | undefined): void {
     this.#lastError = cause
+  }
+
+  /** Not for each failure: a follower's refusal means nothing if the next server takes the stream. */
+  logFailure(): void {
+    const isWanted = !this.life.cancelled && !this.#isTerminated
+    if (isWanted && !this.#stream && this.#lastError) this.#parts.log.failed(this.#lastError)
   }
 
   notePair(namespace: string): void {

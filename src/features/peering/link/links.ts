@@ -21,6 +21,7 @@ import {
   type PeeringPatch,
   type PeeringRef,
 } from '../state/peerings.ts'
+import { LinkLog } from './link-log.ts'
 import { Link } from './link.ts'
 import { fateOfPair, pairedNamespaceOf, peeringsIn } from './pairs.ts'
 import type { PeeringStore } from './store.ts'
@@ -63,12 +64,13 @@ export class Links {
 
   /** Like `linkOf`, but opens the link if there is none yet for these secrets. */
   openLink(peering: Peering): Link | undefined {
-    const { peerings, registry, clock, dial } = this.#parts
+    const { peerings, registry, clock, log, dial } = this.#parts
     const known = this.#byId.get(peering.id)
     if (!this.#repeat || isSameLink(peering, known?.record.opened)) return known
     known?.close({ isDeleted: false })
     const link = new Link({
       record: peerings.recordOf(peering),
+      log: new LinkLog(peering, log, clock),
       repeat: this.#repeat,
       clock,
       wallNowMs: () => registry.nowMs(),

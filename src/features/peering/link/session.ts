@@ -31,6 +31,7 @@ export type SessionPorts = ImporterPorts & ExporterPorts
 interface SessionParts {
   readonly link: Pick<Link, 'record' | 'noteAccepted' | 'noteTraffic' | 'noteTerminated' | 'release'>
   readonly channel: Channel
+  readonly address: string
 }
 
 export class Session implements Stream {
@@ -67,6 +68,10 @@ export class Session implements Stream {
         this.#send({ resource })
       },
     })
+  }
+
+  get address(): string {
+    return this.#parts.address
   }
 
   get view(): StreamView | undefined {
@@ -109,7 +114,7 @@ export class Session implements Stream {
     if (this.#life.cancelled) return
     this.#life.cancel()
     this.#parts.channel.call.close(statusOf(error))
-    this.#parts.link.release(this)
+    this.#parts.link.release(this, error)
     this.#ended.resolve(error)
   }
 
@@ -132,7 +137,7 @@ export class Session implements Stream {
     }
     if (this.#heardAtMs === undefined) {
       this.#heardAtMs = this.#clock.nowMs()
-      link.noteAccepted()
+      link.noteAccepted(this)
     }
     if (heartbeat) link.noteTraffic('heartbeat')
     if (request) this.#exporter.take(request)

@@ -1,5 +1,6 @@
 /** Puts the parts of this directory together. Nothing else here sees the ports of the server. */
 import { settingsOf } from '../../../config/feature-settings.ts'
+import { Refusals } from '../../../rpc/refusals.ts'
 import type { ServerPorts } from '../../feature.ts'
 import { peeringSettings } from '../settings.ts'
 import type { DialerRole } from '../state/peerings.ts'
@@ -21,7 +22,13 @@ export interface NamespaceLinks extends ServedNamespace {
 /** The ports are those of `default`. */
 export function openHub({ config, namespaces, conditions, tools }: ServerPorts): Hub {
   const { isEnabled, port } = settingsOf(config, peeringSettings)
-  const hub = new Hub({ isEnabled, address: { host: config.bindHost, port }, namespaces, clock: tools.clock })
+  const hub = new Hub({
+    isEnabled,
+    address: { host: config.bindHost, port },
+    namespaces,
+    clock: tools.clock,
+    refusals: new Refusals(tools.log, 'the peering port'),
+  })
   conditions.add(() => hub.conditions())
   measurePeerings(tools.metrics, hub.served)
   return hub
@@ -57,7 +64,7 @@ export function openLinks(
       clock,
       connect,
       leaderAddresses: () => hub.leaderAddresses(),
-      newStream: (channel) => new Session({ link, channel }, sessionPorts),
+      newStream: (channel, address) => new Session({ link, channel, address }, sessionPorts),
     }).run()
   }
   const dial = hub.isEnabled

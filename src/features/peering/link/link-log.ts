@@ -1,0 +1,59 @@
+/** The story of one link in the leader's log. */
+import type { Clock } from '../../../base/clock.ts'
+import type { Fields, Logger } from '../../../base/logger.ts'
+import { withoutSecret, type PeerError } from '../protocol/peer-error.ts'
+import { roleOf, type Peering, type Role } from '../state/peerings.ts'
+
+/** A peer can connect and disconnect, or change the text of its errors, ten times a second. */
+const linesMax = 12
+const periodMs = 60_000
+
+export class LinkLog {
+  readonly #log: Logger
+  readonly #clock: Pick<Clock, 'nowMs'>
+  readonly #role: Role
+  #loggedCause: string | undefined
+  #periodEndMs = Number.NEGATIVE_INFINITY
+  #linesLeft = 0
+  #omitted = 0
+
+  constructor(peering: Peering, log: Logger, clock: Pick<Clock, 'nowMs'>) {
+    this.#log = log.child({ peer: peering.name })
+    this.#clock = clock
+    this.#role = roleOf(peering)
+  }
+
+  started(address: string): void {
+    this.#loggedCause = undefined
+    this.#write('info', 'a peering stream has started', { role: this.#role.kind, address })
+  }
+
+  ended(address: string, lastedMs: number, error: PeerError): void {
+    const { message } = this.#role.kind === 'dialer' ? withoutSecret(error, this.#role.secret) : error
+    const seconds = Math.round(lastedMs / 1_000)
+    this.#write('info', 'a peering stream has ended', { address, seconds, cause: message })
+  }
+
+  /** A cause that was omitted is still new at the next call. */
+  failed(cause: string): void {
+    if (cause === this.#loggedCause) return
+    if (this.#write('warn', 'a peering has no stream', { cause })) this.#loggedCause = cause
+  }
+
+  /** Returns false if the line is omitted. The next line that is written counts those. */
+  #write(level: 'info' | 'warn', sentence: string, fields: Fields): boolean {
+    const nowMs = this.#clock.nowMs()
+    if (nowMs >= this.#periodEndMs) {
+      this.#periodEndMs = nowMs + periodMs
+      this.#linesLeft = linesMax
+    }
+    if (this.#linesLeft === 0) {
+      this.#omitted++
+      return false
+    }
+    this.#log[level](sentence, { ...fields, ...(this.#omitted > 0 && { omittedLines: this.#omitted }) })
+    this.#linesLeft--
+    this.#omitted = 0
+    return true
+  }
+}
