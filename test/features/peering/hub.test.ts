@@ -112,7 +112,7 @@ test('only the leader has gauges, and a peering that has never connected has no 
 })
 
 test('a leader dials the port of another, and the admitted stream outlasts the time for strangers', async () => {
-  const acceptor = serving().accept().lead()
+  const acceptor = serving().withoutOwnAddress().accept().lead()
   const { id } = acceptor.peering()
   const identity = identityFor(serverNameOf(id))
   acceptor.update({
@@ -120,9 +120,11 @@ test('a leader dials the port of another, and the admitted stream outlasts the t
     activeHash: acceptor.registry.hashOf(asDialer.streamSecret),
     exports: ['web'],
   })
-  acceptor.registry.raft = () => ({ process: '', leaderAddress: '', index: 1, servers: [] })
   const route = { peerId: id, serverName: serverNameOf(id), roots: [identity.certificate] }
-  const dialer = new Leader().accept('east', { ...asDialer, ...route, addresses: [`${host}:8303`] }).lead()
+  const dialer = new Leader()
+    .withoutOwnAddress()
+    .accept('east', { ...asDialer, ...route, addresses: [`${host}:8303`] })
+    .lead()
   onTestFinished(() => [acceptor, dialer].forEach((each) => each.stop()))
   for (const count of [1, 2]) {
     const service = aService({ id: `web-${count}` })

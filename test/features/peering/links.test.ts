@@ -338,7 +338,10 @@ test.each<[Partial<Peering>, string | undefined, string | undefined]>([
   [asDialer, undefined, undefined],
   [asDialer, 'the last error', 'the last error'],
 ])('a peering with %j and the error %s has the cause: %s', (patch, lastError, cause) => {
-  leader = new Leader().accept('east', { state: 'FAILING', ...patch }).lead()
+  leader = new Leader()
+    .withoutOwnAddress()
+    .accept('east', { state: 'FAILING', ...patch })
+    .lead()
   leader.link().noteFailure(lastError)
   expect(leader.namespace.diagnosis.causeOf(leader.peering())).toEqual(
     cause && expect.stringContaining(cause),

@@ -97,6 +97,13 @@ export class Leader {
     return this
   }
 
+  /** For a leader that really dials. Even with a bug, it then reaches only the addresses of its test. */
+  withoutOwnAddress(): this {
+    const view = this.registry.raft()
+    this.registry.raft = () => ({ ...view, servers: [] })
+    return this
+  }
+
   stop(): void {
     this.#stop()
   }

@@ -67,7 +67,8 @@ export const cores: Readonly<Record<string, Core>> = {
   },
   'namespace-dns': { sources: ['namespaces/dns/*'], tests: ['namespaces/dns/*'] },
   peering: {
-    sources: ['features/peering/{core,link,protocol,state,transport}/*'],
+    // Without the wiring, whose mutants would dial the made-up addresses of the tests.
+    sources: ['features/peering/{core,protocol,state,transport}/*', 'features/peering/link/!(wiring)'],
     tests: ['features/peering/*'],
   },
   lock: { sources: ['cli/lock/*'], tests: ['cli/lock', 'cli/lock/*'] },
