@@ -229,3 +229,14 @@ test('the log has the start and the end of each stream, and the failure of one t
     ['warn', 'a peering has no stream', { peer: 'east', cause: expect.stringContaining('silent for 40 s') }],
   ])
 })
+
+test('a stream with a new secret opens once that is stored', async () => {
+  const { leader, exchange, dial, admissions } = acceptor()
+  const secret = (await exchange('token')) as string
+  const release = leader.holdWrites()
+  const far = await dial(secret)
+  expect(admissions).toEqual([])
+  release()
+  await leader.pass()
+  expect([far.status, admissions]).toEqual([undefined, ['port', 'transport']])
+})

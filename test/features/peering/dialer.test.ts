@@ -246,3 +246,10 @@ test('a link logs twelve lines a minute, and then its newest cause with the numb
     ],
   ])
 })
+
+test('an error of our own has a remedy too', async () => {
+  const leader = new Leader(withoutDialing)
+  leader.registry.readBarrier = () => Promise.reject(new Error('no quorum'))
+  const { link } = await dialing({ addresses: ['a:1'] }, {}, leader)
+  expect(link.lastError).toBe('a:1: no quorum; it is dialed again every few seconds')
+})

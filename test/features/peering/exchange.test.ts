@@ -25,12 +25,14 @@ async function exchange(
 ) {
   const leader = new Leader()
   const { clock } = leader
+  const beganMs = 60_000
+  clock.advance(beganMs)
   const tried: string[] = []
   const ends: FarEnd[] = []
   const connect: Connect = async (target, { address, life }) => {
     expect(target).toEqual({ ...route, method: methods.exchange })
     tried.push(address)
-    const answer = answerAt(address, clock.nowMs())
+    const answer = answerAt(address, clock.nowMs() - beganMs)
     if (answer === unreachable) await pause(clock, 5_000, life)
     if (answer === undefined || answer === unreachable) throw new PeerError('closed-port', 'cannot connect')
     const { call, far } = leader.newCall()
@@ -46,7 +48,7 @@ async function exchange(
     (error: unknown) => (outcome = error),
   )
   await clock.advanceUntil(() => outcome !== undefined)
-  return { outcome, tried, ends, seconds: Math.floor(clock.nowMs() / 1_000) }
+  return { outcome, tried, ends, seconds: Math.floor((clock.nowMs() - beganMs) / 1_000) }
 }
 
 test('the first server that replies gives the secret, and each call is closed', async () => {

@@ -319,6 +319,7 @@ test('an idle exporter asks for no barrier, and one whose stream has ended watch
   const withoutStream = watching.size
   const next = leader.connect()
   await next.send(...subscriptions)
+  leader.update({ exports: ['a', 'b'] })
   await next.hangUp()
   await leader.pass(500, 100)
   expect(watching.size).toBe(withoutStream)
@@ -387,4 +388,60 @@ test('a dialer sends no addresses', async () => {
   const far = leader.connect()
   await far.send(subscriptionToAddresses)
   expect(addressesAt(far)).toEqual([])
+})
+
+test('a change of one instance among several is sent', async () => {
+  const far = await exporting(['a'])
+  for (const number of [1, 2]) register('a', number, 'passing')
+  await news(far)
+  register('a', 2, 'critical')
+  expect(await news(far)).toEqual(['a: a-1 passing, a-2 critical'])
+})
+
+test('a withdrawn service wakes the exporter no longer', async () => {
+  const far = await exporting(['a', 'b'])
+  leader.update({ exports: ['b'] })
+  await news(far)
+  leader.registry.barriers.length = 0
+  register('a', 1)
+  expect([await news(far), leader.registry.barriers]).toEqual([[], []])
+})
+
+test('an export whose barrier has failed is tried again', async () => {
+  const far = await exporting(['a'])
+  await news(far)
+  const { registry } = leader
+  const readBarrier = registry.readBarrier.bind(registry)
+  registry.readBarrier = () => Promise.reject(new Error('no quorum'))
+  register('a', 1)
+  expect(await news(far)).toEqual([])
+  registry.readBarrier = readBarrier
+  await leader.pass(1_000)
+  expect(await news(far)).toEqual(['a: a-1'])
+})
+
+test('an exporter whose stream ends during its barrier reads nothing more', async () => {
+  leader = new Leader().accept('east', { exports: ['a'] }).lead()
+  const release = leader.holdBarriers()
+  const far = leader.connect()
+  await far.send(...subscriptions)
+  await far.hangUp()
+  release()
+  await leader.pass()
+  expect(leader.link().lastMs('send')).toBeUndefined()
+})
+
+test('after a costly pass, the changes of a while leave together', async () => {
+  const far = await exporting(['a'])
+  await news(far)
+  const { state } = leader.registry
+  const instances = state.instances.bind(state)
+  state.instances = (name) => (leader.clock.advance(100), instances(name))
+  const seen = []
+  for (const number of [1, 2, 3]) {
+    register('a', number)
+    seen.push(...(await news(far)))
+  }
+  await leader.pass(1_000)
+  expect([...seen, ...(await news(far))]).toEqual(['a: a-1', 'a: a-1, a-2, a-3'])
 })

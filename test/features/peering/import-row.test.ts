@@ -78,3 +78,16 @@ test.each([
 ])('the address %s has no form for a peer', (address) =>
   expect(() => addressAtPeer(address, place)).toThrow('resolved in this cluster'),
 )
+
+test('the highest port and weight and tagged addresses are kept, and a negative port means none', () => {
+  const TaggedAddresses = { wan: { Address: 'x.node.consul', Port: 1 } }
+  const sent = [{ Port: 65_535, Weights: { Passing: 65_535 }, TaggedAddresses }, { Port: -1 }]
+  expect(sent.map((Service) => rowOf(instance('a', 1, { Service }))?.service)).toMatchObject([
+    {
+      port: 65_535,
+      weights: { passing: 65_535 },
+      taggedAddresses: { wan: { address: 'x.node.prod.peer.consul' } },
+    },
+    { port: 0 },
+  ])
+})

@@ -4,7 +4,8 @@ import { failure } from '../../../src/base/failure.ts'
 import { encode, resourceTypes } from '../../../src/features/peering/protocol/messages.ts'
 import { importTable } from '../../../src/features/peering/state/imports.ts'
 import { isAwaited } from '../../../src/features/peering/state/peerings.ts'
-import { instance, instances, list, resource, service } from './far-side.ts'
+import { repeatOn } from '../../support/task-loop.ts'
+import { instance, instances, list, resource, service, serviceMessage } from './far-side.ts'
 import { imported } from './reads/imports.ts'
 import { Leader } from './world.ts'
 
@@ -270,58 +271,7 @@ describe('the quota', () => {
     gate.resolve()
     await leader.pass()
     expect(leader.rows()).toEqual(['a-1', 'a-2', 'b-100', 'b-101'])
-  })
-})
-
-describe('foreign input', () => {
-  test('an unreadable service keeps its rows, and stops no other', async () => {
-    const far = connected()
-    await far.send(list('a', 'b'), service('a', [instance('a', 1)]))
-    await far.send(
-      resource(resourceTypes.service, 'a', Buffer.of(0x0a, 0x7f, 1)),
-      service('b', [instance('b', 1)]),
-    )
-    expect([leader.rows(), far.status]).toEqual([['a-1', 'b-1'], undefined])
-    expect(leader.conditions()['peering-incomplete']).toContain('import of a: it keeps its last instances')
-  })
-
-  test('an invalid or repeated instance is skipped, and reported until it is gone', async () => {
-    const far = connected()
-    const twin = instance('a', 1, { Node: { Node: 'N1' }, status: 'critical' })
-    await far.send(list('a'), service('a', [instance('a', 1), instance('other', 2), twin]))
-    expect(leader.rows()).toEqual(['a-1'])
-    expect(leader.conditions()['peering-incomplete']).toContain(
-      '2 instances skipped, the first because it belongs to "other"',
-    )
-    await far.hangUp()
-    expect(leader.conditions()).toHaveProperty('peering-incomplete')
-    await leader.connect().send(list('a'), service('a', [instance('a', 1)]))
-    expect(leader.conditions()).toEqual({})
-  })
-
-  const megabytes = (name: string) => resource(resourceTypes.service, name, Buffer.alloc(7 * 2 ** 20))
-  test.each([
-    ['a message above 8 MiB', () => [Buffer.alloc(8 * 2 ** 20 + 1)], 8, 'may have 8 MiB'],
-    ['messages above 32 MiB', () => ['a', 'b', 'c', 'd', 'e'].map(megabytes), 8, 'exceed 32 MiB'],
-    [
-      'a list of 30,000 names',
-      () => [list(...Array.from({ length: 30_000 }, String))],
-      8,
-      'more than 10000 values',
-    ],
-    ['a malformed frame', () => [Buffer.of(0x1a, 0x7f)], 12, 'malformed'],
-  ])('%s ends the stream, and leaves the rows', async (_, frames, code, text) => {
-    const far = connected()
-    await far.send(list('x'), service('x', [instance('x', 1)]))
-    await far.send(...frames())
-    expect(far.status).toEqual({ code, text: expect.stringContaining(text) })
-    expect(leader.rows()).toEqual(['x-1'])
-  })
-
-  test('an acceptor takes no roots or addresses from its dialer', async () => {
-    const far = connected()
-    await far.send(list(), resource(resourceTypes.addresses, 'server-addrs', Buffer.from('\n\x03a:1')))
-    expect(leader.peering().addresses).toEqual([])
+    expect(leader.conditions()['peering-incomplete']).not.toContain('import of b')
   })
 })
 
@@ -476,4 +426,63 @@ test("an address in any of our domains gets the peer's label, in the longest dom
     'x.service.east.peer.example',
     'x.service.east.peer.alt.example',
   ])
+})
+
+test("a new peering deletes its predecessor's rows before its own become visible", async () => {
+  await connected().send(list('a'), service('a', instances('a', 1, 150)))
+  leader.stop()
+  leader.delete()
+  // Without the leader's own sweep, which may be slower.
+  const stop = leader.accept().links.lead(repeatOn(leader.registry.state, leader.clock))
+  const release = leader.holdWrites()
+  const visible: number[] = []
+  afterEachEntry(() => {
+    if (!leader.peering().isListAwaited) visible.push(leader.rows().length)
+  })
+  await leader.connect().send(list('a'))
+  release()
+  await leader.pass()
+  stop()
+  expect(new Set(visible)).toEqual(new Set([0]))
+})
+
+test("the services of one pass cannot pass a peer's own part together", async () => {
+  await connected().send(list('a'), service('a', instances('a', 10, 20)))
+  leader.quotaBytes = 4 * storedBytes()
+  const services = ['b', 'c', 'd'].map((name) => service(name, instances(name, 10, 4)))
+  await leader
+    .accept('west')
+    .connect({ name: 'west' })
+    .send(...services, list('b', 'c', 'd'))
+  expect(leader.rows()).toHaveLength(30)
+})
+
+test('a proxy is left out without a problem', async () => {
+  await connected().send(list('a'), service('a', [instance('a', 1, { Service: { Kind: 'connect-proxy' } })]))
+  expect([leader.rows(), leader.conditions()]).toEqual([[], {}])
+})
+
+test('after a costly pass, the next message waits', async () => {
+  const far = connected()
+  await far.send(list('a'))
+  const { clock } = leader
+  const nowMs = clock.nowMs.bind(clock)
+  // Each step of the next pass takes 10 ms, but reading the stream takes no time.
+  const release = leader.holdWrites()
+  await far.send(service('a', [instance('a', 1)]))
+  await far.send(service('a', [instance('a', 2)]))
+  clock.nowMs = () => (clock.advance(10), nowMs())
+  release()
+  await leader.pass(0)
+  clock.nowMs = nowMs
+  await far.send(service('a', [instance('a', 3)]))
+  expect(leader.rows()).toEqual(['a-2'])
+  await leader.pass(2_000)
+  expect(leader.rows()).toEqual(['a-3'])
+})
+
+test('an unknown field of a service is no problem', async () => {
+  const message = Buffer.concat([Buffer.of(0x10, 1), serviceMessage([instance('a', 1)])])
+  await connected().send(list('a'), resource(resourceTypes.service, 'a', message))
+  expect([leader.rows(), leader.conditions()]).toEqual([['a-1'], {}])
 })

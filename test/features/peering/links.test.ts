@@ -112,6 +112,7 @@ test('our deletion tells the peer, but the end of our leadership does not', asyn
   await leader.pass(200)
   const wasTold = [first, second].map(({ received }) => received.some(({ terminated }) => terminated))
   expect([wasTold, first.status?.code, leader.rows()]).toEqual([[false, true], 9, []])
+  expect(second.status?.text).toBe('the peering was deleted')
 })
 
 test('a new peering of the same name never shows the rows of its predecessor', async () => {
@@ -133,7 +134,8 @@ test('a shared name is reported when it has had no usable import for a minute, a
   await far.stayFor(10_000)
   await leader.lead().pass(3_000)
   expect(codes()).toEqual(['shared-name-empty'])
-  await leader.connect().send(list('a'), service('a', [instance('a', 1, { status: 'warning' })]))
+  const mixed = [instance('a', 1, { status: 'warning' }), instance('a', 2, { status: 'critical' })]
+  await leader.connect().send(list('a'), service('a', mixed))
   await leader.pass(3_000)
   expect(codes()).toEqual([])
 })
@@ -396,4 +398,14 @@ test('the sweep deletes the rows of a former peer in small entries, and no other
   const { index } = leader.registry
   await leader.pass()
   expect([leader.rows(), leader.registry.index - index]).toEqual([['b-1'], 3])
+})
+
+test('each change of the state is logged once it is stored, also after a failed write', async () => {
+  const far = await active()
+  const write = leader.registry.write.bind(leader.registry)
+  leader.registry.write = () => Promise.reject(new Error('no quorum'))
+  await far.hangUp()
+  leader.registry.write = write
+  await leader.pass(70_000)
+  expect(leader.logged.flatMap(([, , { state }]) => state ?? [])).toEqual(['ACTIVE', 'FAILING'])
 })

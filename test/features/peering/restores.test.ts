@@ -56,6 +56,7 @@ test('a copy gets the imports and the lists, but no secret', async () => {
     peerId: 'far',
     state: 'FAILING',
     isDown: true,
+    downSinceMs: 2_000_000,
     sharedNames: ['a'],
     streamSecret: '',
   })
@@ -101,4 +102,25 @@ test('without peerings, a restore leaves no trace of their tables', async () => 
   for (const chunk of backupOf(leader)) reading.add(chunk)
   expect(JSON.stringify(topics)).toMatch(/table:/)
   expect(JSON.stringify(topics)).not.toMatch(/peering|imported/)
+})
+
+test('a terminated peering returns as terminated', async () => {
+  const copy = new Leader()
+  await restore(copy, backupOf(new Leader().accept('east', { state: 'TERMINATED', stateSinceMs: 7 })))
+  expect(copy.peering()).toMatchObject({ state: 'TERMINATED', stateSinceMs: 7 })
+})
+
+test('an import keeps its newer health', async () => {
+  const leader = new Leader().accept('east', running)
+  put(leader, 'east', 1)
+  const backup = backupOf(leader)
+  const rows = {
+    put: [imported('a', 1, { status: 'critical' })],
+    removed: [],
+    isReplacement: false,
+    arrived: [],
+  }
+  leader.registry.apply({ type: 'change-imports', name: 'east', id: leader.peering().id, ...rows })
+  await restore(leader, backup)
+  expect(leader.rows()).toEqual(['a-1:critical'])
 })

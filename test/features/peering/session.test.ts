@@ -168,3 +168,15 @@ describe('the workload', () => {
     expect(await restsAfter(10, 1_000, 0.5, 0.5, 0)).toEqual([90, 2_000, 9])
   })
 })
+
+test('a peer that keeps the leader busy waits before its next message is read', async () => {
+  const far = connected()
+  await leader.pass()
+  requestsAt(far)
+  const link = leader.link()
+  link.noteTraffic = () => leader.clock.advance(100)
+  await far.send(list('a'), list('b'))
+  expect(requestsAt(far)).toHaveLength(1)
+  await leader.pass(800)
+  expect(requestsAt(far)).toHaveLength(1)
+})
