@@ -58,7 +58,7 @@ export function startHost(local: LocalServices, parts: HostParts, shutdown: Shut
 /** `inside` is undefined for `default`. */
 export function openLocal(
   parts: HostParts,
-  inside?: { readonly namespace: string; readonly host: LocalServices },
+  inside?: { readonly namespace: string; readonly host: LocalServices; readonly isStart: boolean },
 ): Promise<LocalServices> {
   const { config, nodeId, processSecret, pool, catalog, tokens, onListedIn } = parts
   const hostChecks = inside && (() => inside.host.registrations.hostChecks())
@@ -75,6 +75,7 @@ export function openLocal(
       tokens,
       hostChecks,
       isOutsideDefault: inside !== undefined,
+      isStart: inside?.isStart ?? true,
       onListedIn,
     },
     {

@@ -48,6 +48,7 @@ export function createRegistryApi(parts: RegistryApiParts, settings: ApiConfig):
       random,
     }),
     copiedReads: (target, rights) => copied(target, rights),
+    dispatch: (request) => dispatch(routes.classify(request)),
     settings,
     addressOwnerAt,
     defaultPolicy: (access && defaultPolicy) ?? 'allow',

@@ -6,6 +6,12 @@ import type { Ending } from '../base/rules/ending.ts'
 export const ticketPath = '/v1/internal/sync/ticket'
 export const inventoryPath = '/v1/internal/sync/inventory'
 
+/** The two reads of a sync. `?registered` leaves out operators' overrides, which the agent would otherwise try to undo. */
+export function readTargetsOf(node: string): readonly [services: string, checks: string] {
+  const name = encodeURIComponent(node)
+  return [`/v1/catalog/node-services/${name}?registered`, `/v1/health/node/${name}?registered`]
+}
+
 /** On the writes of a sync. External clients can set neither. */
 export const ticketHeader = 'x-proconsul-ticket'
 export const keepTagsHeader = 'x-proconsul-keep-tags'
@@ -26,6 +32,8 @@ export interface TicketRequest {
   readonly node: string
   readonly nodeId: string
   readonly processSecret: string
+  /** The agent has just started, and this is its first ticket. Agents of 0.10.0 do not tell. */
+  readonly isStart?: boolean
 }
 
 export interface IssuedTicket {
@@ -62,6 +70,8 @@ export interface AgentSync {
    * may have none.
    */
   issueTicket(request: TicketRequest, mayWriteNode: () => boolean): Promise<IssuedTicket | undefined>
+  /** Adds the node of a host that has joined in a storm now, for a write that needs it. */
+  addWaitingNode(node: string): Promise<void> | undefined
   /** Throws `sync.ticket-void`. */
   requireTicket(node: string, ticket: string): void
   takeInventory(

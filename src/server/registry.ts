@@ -48,6 +48,7 @@ import { StateQuota, type StateQuotaParts } from './quota/state-quota.ts'
 import type { RaftGroup } from './group.ts'
 import { SessionKeeper } from './leader/session-keeper.ts'
 import { unchangedAt } from './unchanged.ts'
+import { StartRounds } from './leader/start-rounds.ts'
 import { SyncTickets } from './leader/sync-tickets.ts'
 
 /** How long a restore waits for the one before. The HTTP API closes connections that stall for a minute. */
@@ -84,6 +85,7 @@ export class ServerRegistry implements Registry {
   readonly quota: StateQuota
   readonly sessions: SessionKeeper
   readonly agentSync: SyncTickets
+  readonly startRounds: StartRounds
   readonly age: AgeMonitor
   readonly reportedConditions: ConditionReports
   readonly foreignChanges = new Listeners<[node: string]>()
@@ -106,7 +108,7 @@ export class ServerRegistry implements Registry {
   constructor(
     parts: RegistryParts,
     settings: RegistrySettings,
-    given?: Pick<ServerRegistry, 'quota' | 'age' | 'reportedConditions' | 'runningRestores'>,
+    given?: Pick<ServerRegistry, 'quota' | 'age' | 'reportedConditions' | 'runningRestores' | 'startRounds'>,
   ) {
     const { nodeId, limits, state, stores } = parts
     const { clock, log, metrics } = parts.tools
@@ -122,11 +124,13 @@ export class ServerRegistry implements Registry {
       given?.quota ??
       new StateQuota({ raft, state, stores, servers, nodeId, limits, disk, clock, log, metrics })
     this.sessions = new SessionKeeper({ raft, state, clock })
+    this.startRounds = given?.startRounds ?? new StartRounds(clock)
     this.agentSync = new SyncTickets(
       {
         raft,
         registry: this,
         member: (name) => this.#pools?.lan.member(name),
+        startRounds: this.startRounds,
         log,
         isOutsideDefault: state !== stores.root,
         namespacesOf: (node, agent) => (state === stores.root ? stores.withAgent(node, agent) : []),

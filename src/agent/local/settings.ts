@@ -32,6 +32,8 @@ export interface LocalAgentParts {
   /** Outside `default`: the checks of the whole host, which run in `default`. */
   readonly hostChecks?: (() => readonly CheckData[]) | undefined
   readonly isOutsideDefault?: boolean
+  /** False for a namespace that a running agent opens. In a storm, only the first sync of a start waits. */
+  readonly isStart?: boolean
   /** A server has named all other namespaces that have this node. */
   readonly onListedIn?: ((namespaces: readonly string[]) => void) | undefined
 }

@@ -1,6 +1,6 @@
 import type { OtherNamespaces } from '../../ports/namespaces.ts'
 import type { Registry, WriteOptions } from '../../ports/registry.ts'
-import type { ApiReply } from '../../ports/request.ts'
+import type { ApiHandler, ApiReply } from '../../ports/request.ts'
 import type { Clock } from '../../base/clock.ts'
 import { failure } from '../../base/failure.ts'
 import type { Logger } from '../../base/logger.ts'
@@ -46,6 +46,8 @@ export interface RegistryContext extends ReadContext {
   readonly log: Logger
   readonly blocking: BlockingQueries
   readonly copiedReads: CopiedReads
+  /** Answers another request on this server, if its token permits it. */
+  readonly dispatch: ApiHandler
   readonly settings: ApiConfig
   /** `allow` while ACLs are disabled. */
   readonly defaultPolicy: 'allow' | 'deny'

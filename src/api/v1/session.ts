@@ -53,6 +53,8 @@ export async function createPlacedSession(
   rights.require('session', 'write', nodeNameIn(registry.state, placed.node))
   const session: SessionData = { ...placed, behavior: behaviorOf(body) }
   refuseTtl(body.ttl, settings.sessionTtlMinMs)
+  const added = registry.agentSync.addWaitingNode(session.node)
+  if (added) await added
   const { index, result } = await registry.write({ type: 'create-session', session }, undefined, {
     guard: request.guard,
     recordId: id,

@@ -196,7 +196,8 @@ export class LocalNamespaces {
     await this.#closing.get(namespace)
     const host = this.#root
     const [config, catalog] = [configIn(this.#config, namespace), this.catalogIn(namespace)]
-    const local = await openLocal({ ...this.#parts, tools, config, catalog }, { namespace, host })
+    const inside = { namespace, host, isStart: !this.#host }
+    const local = await openLocal({ ...this.#parts, tools, config, catalog }, inside)
     shutdown.push(() => local.stop(), followHostChecks(host, local))
     conditions.add(() => local.catalogSync.conditions())
     if (this.#host) local.start()
@@ -208,7 +209,11 @@ export class LocalNamespaces {
    * `default`. So the agent syncs wherever it is no longer listed, or its services would stay missing there.
    */
   #compareWith(listed: readonly string[]): void {
-    for (const name of this.names()) if (!listed.includes(name)) this.get(name)?.syncSoon()
+    for (const name of this.names()) {
+      const local = listed.includes(name) ? undefined : this.get(name)
+      // It is no news to a sync that has yet to add the node.
+      local?.syncSoon({ isPrecaution: !local.catalogSync.published()?.node })
+    }
     for (const name of listed) this.#reopen(name)
   }
 

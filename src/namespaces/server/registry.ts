@@ -27,6 +27,7 @@ export class NamespaceRegistry extends ServerRegistry {
     super({ ...parts, isCaughtUp, classify: boundTo(state.name, parts.classify) }, settings, {
       quota: new NamespaceLimit(parts, state, root),
       age: root.age,
+      startRounds: root.startRounds,
       runningRestores: root.runningRestores,
       reportedConditions: root.reportedConditions,
     })

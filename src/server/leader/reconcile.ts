@@ -8,7 +8,7 @@ import type { GossipPool, MemberEvent, PoolMember } from '../../gossip/index.ts'
 import type { Registry } from '../../ports/registry.ts'
 import type { RaftServer } from '../../raft/index.ts'
 import type { SyncRequestPacer } from '../../agent/membership/sync-request-pacer.ts'
-import { SyncRequests } from '../../agent/membership/sync-requests.ts'
+import { processTag, SyncRequests } from '../../agent/membership/sync-requests.ts'
 import { releaseTag, serverOf } from '../../agent/membership/tags.ts'
 import type { Autopilot } from '../raft-group/autopilot.ts'
 import {
@@ -23,6 +23,8 @@ import { isFounded } from './founding.ts'
 import { fullPassMs, type Job, type Pass } from './passes.ts'
 import { ReturningNodes } from './returning-nodes.ts'
 import { MemberIndex } from './member-index.ts'
+import type { StartRounds } from './start-rounds.ts'
+import { StartingAgents } from './starting-agents.ts'
 import type { SyncTickets } from './sync-tickets.ts'
 import type { WriteBudget } from './write-budget.ts'
 
@@ -35,7 +37,11 @@ interface ReconcilerParts {
   readonly raft: Pick<RaftServer, 'status'>
   readonly registry: Pick<Registry, 'state' | 'write' | 'namespace'> & {
     readonly foreignChanges: Listeners<[node: string]>
-    readonly agentSync: Pick<SyncTickets, 'inventories' | 'voidTicket' | 'noteNodeId'>
+    readonly agentSync: Pick<
+      SyncTickets,
+      'inventories' | 'issued' | 'firstSyncOf' | 'voidTicket' | 'noteNodeId'
+    >
+    readonly startRounds?: Pick<StartRounds, 'enter'>
   }
   readonly autopilot: Pick<Autopilot, 'settings'>
   readonly pool: CatalogMembers
@@ -63,6 +69,8 @@ export class CatalogReconciler implements Job {
   readonly #reaped = new Set<string>()
   /** Members that have joined or changed since their last turn. */
   readonly #fresh = new Set<string>()
+  /** Members whose process this catalog had not seen before their last event. */
+  readonly #newProcesses = new Set<string>()
   /** Members that are alive, but whose node ID is registered in the catalog under another name. */
   readonly #displaced = new Set<string>()
   /** Members that seem to have failed or to be gone, while gossip cannot be relied on or agents are still expected. */
@@ -71,6 +79,7 @@ export class CatalogReconciler implements Job {
   #wake = (): void => {}
   readonly #syncRequests: SyncRequests
   readonly #returning: ReturningNodes
+  readonly #starting: StartingAgents
 
   constructor(parts: ReconcilerParts) {
     this.#parts = parts
@@ -81,12 +90,9 @@ export class CatalogReconciler implements Job {
       this.#pending.add(name)
       this.#wake()
     }
-    const onReturn = (member: PoolMember): void => {
-      // A sync from before the return may be outdated.
-      parts.registry.agentSync.voidTicket(member.name)
-      this.#requestSync(member)
-    }
-    this.#returning = new ReturningNodes({ ...parts, state: parts.registry.state, onReturn, onDue })
+    this.#returning = new ReturningNodes({ clock, state: parts.registry.state, onDue })
+    const requestSync = (member: PoolMember): void => this.#requestSync(member)
+    this.#starting = new StartingAgents({ clock, tickets: parts.registry.agentSync, requestSync })
   }
 
   /** Events can come before the first pass, which may have to wait for other namespaces. */
@@ -107,6 +113,8 @@ export class CatalogReconciler implements Job {
     return stopAll([
       unwatch,
       this.#parts.registry.agentSync.inventories.add((node) => this.#returning.confirm(node)),
+      this.#parts.registry.agentSync.issued.add((node) => this.#starting.endWait(node)),
+      () => this.#starting.stop(),
       () => this.#syncRequests.stop(),
       () => this.#returning.stop(),
       () => this.#cancelRetry?.(),
@@ -114,17 +122,31 @@ export class CatalogReconciler implements Job {
   }
 
   onMember({ kind, member }: MemberEvent): boolean {
+    const { name, tags } = member
+    const isPresent = kind === 'join' || kind === 'update'
+    const process = tags[processTag]
+    if (!isPresent) this.#newProcesses.delete(name)
+    else if (process && process !== this.#members.get(name)?.tags[processTag]) this.#newProcesses.add(name)
     if (kind === 'reap') {
       this.#members.delete(member)
-      this.#reaped.add(member.name)
+      this.#reaped.add(name)
     } else {
       this.#members.set(member)
     }
-    if (kind !== 'join' && kind !== 'update') this.#returning.forget(member.name)
-    this.#pending.add(member.name)
-    if (kind === 'join' || kind === 'update') this.#fresh.add(member.name)
-    else for (const name of this.#displaced) this.#pending.add(name)
-    return true
+    if (!isPresent) this.#returning.forget(name)
+    this.#pending.add(name)
+    if (isPresent) this.#fresh.add(name)
+    else for (const displaced of this.#displaced) this.#pending.add(displaced)
+    const round = kind === 'join' ? this.#roundFor(member) : undefined
+    void round?.then(() => this.#wake())
+    return !round
+  }
+
+  /** In a storm, the node of a new client agent waits for others. Any earlier pass takes it along. */
+  #roundFor(member: PoolMember): Promise<void> | undefined {
+    const { state, startRounds } = this.#parts.registry
+    const isNew = this.#newProcesses.has(member.name) && !state.catalog.nodeRecord(member.name)
+    return isNew && !serverOf(member) ? startRounds?.enter(member.name) : undefined
   }
 
   async run(pass: Pass): Promise<void> {
@@ -179,6 +201,7 @@ export class CatalogReconciler implements Job {
     if (isMissing && this.#parts.isGossipReliable?.() === false) return this.#postpone(name)
     const twin = member && this.#duplicateInCatalog(member)
     const isFresh = this.#fresh.delete(name)
+    const isNewProcess = this.#newProcesses.delete(name)
     // Gossip briefly shows both names of a renamed agent as alive, and each write of the other name removes the node.
     if (twin && !isFresh) return void this.#displaced.add(name)
     this.#displaced.delete(name)
@@ -190,7 +213,7 @@ export class CatalogReconciler implements Job {
     if (isAlive) registry.agentSync.noteNodeId(name, member.tags['id'] ?? '')
     const release = member && releaseName(registry.state, member)
     if (release) await registry.write(release)
-    const returnState = member && this.#returning.review(member)
+    const returnState = member && this.#returning.review(member, () => this.#onReturn(member, isNewProcess))
     if (returnState === 'waiting') return
     for (const removal of isAlive ? leftoverMarks(registry.state, name) : []) await registry.write(removal)
     const isReaped = this.#reaped.delete(name)
@@ -209,9 +232,23 @@ export class CatalogReconciler implements Job {
       // After a restore, gossip may not know a node yet. It becomes critical, and is removed only later.
       const status = member?.status ?? (gone ? 'reaped' : 'absent')
       log.info('updated a member in the catalog', { member: name, status })
-      if (member && returnState !== 'confirmed') this.#requestSync(member)
+      if (member && returnState !== 'confirmed') {
+        if (isNewProcess) this.#starting.expectSync(member)
+        else this.#requestSync(member)
+      }
       if (twin) this.#displaced.add(twin.name)
     }
+  }
+
+  /** The node stays failed until an inventory arrives, of a sync that began after gossip saw the agent again. */
+  #onReturn(member: PoolMember, isNewProcess: boolean): void {
+    const { agentSync } = this.#parts.registry
+    const firstSync = isNewProcess ? agentSync.firstSyncOf(member.name) : undefined
+    if (firstSync === 'confirming') return
+    // A sync from before the return may be outdated.
+    agentSync.voidTicket(member.name)
+    if (firstSync === 'no-ticket') this.#starting.expectSync(member)
+    else this.#requestSync(member)
   }
 
   #requestSync({ name, status, tags }: PoolMember): void {

@@ -9,8 +9,6 @@ import { instancesOn, standingOf } from './inventory.ts'
 interface Parts {
   readonly clock: Clock
   readonly state: StateReader
-  /** A wait begins. */
-  readonly onReturn: (member: PoolMember) => void
   /** A wait has ended. */
   readonly onDue: (name: string) => void
 }
@@ -29,9 +27,12 @@ export class ReturningNodes {
     this.#parts = parts
   }
 
-  /** Call for a member in any status, before its health is written. The end of a wait is reported once. */
-  review(member: PoolMember): ReturnState {
-    const { clock, state, onReturn } = this.#parts
+  /**
+   * Call for a member in any status, before its health is written. The end of a wait is reported once.
+   * `onReturn` runs if a wait begins.
+   */
+  review(member: PoolMember, onReturn: () => void): ReturnState {
+    const { clock, state } = this.#parts
     const { name, status, tags } = member
     const isAlive = status === 'alive' || status === 'leaving'
     const isReturning = isAlive && processTag in tags && standingOf(state, name) === 'failed'
@@ -39,7 +40,7 @@ export class ReturningNodes {
     if (isReturning && !wait && instancesOn(state, name).length > 0) {
       const cancelTimer = clock.after(timeoutMs, () => this.#end(name, 'unconfirmed'))
       this.#waits.set(name, { state: 'waiting', cancelTimer })
-      onReturn(member)
+      onReturn()
       return 'waiting'
     }
     const result = isReturning && wait ? wait.state : 'unconfirmed'

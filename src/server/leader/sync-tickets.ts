@@ -29,11 +29,13 @@ import type { NodeRecord } from '../../state/index.ts'
 import { foldCase } from '../../state/topics.ts'
 import { asClientAgent, catalogCommand, quotaAsRefusal } from './catalog-member.ts'
 import { inventoryCommands, standingOf } from './inventory.ts'
+import type { StartRounds } from './start-rounds.ts'
 
 interface TicketParts {
   readonly raft: Pick<RaftServer, 'status' | 'readBarrier' | 'waitApplied'>
   readonly registry: Pick<Registry, 'state' | 'write' | 'newId'>
   readonly member: (name: string) => PoolMember | undefined
+  readonly startRounds?: StartRounds
   readonly log?: Logger
   readonly isOutsideDefault?: boolean
   readonly namespacesOf?: (node: string, agent: AgentIdentity) => readonly string[]
@@ -45,7 +47,18 @@ interface Holder {
   readonly process: string
   readonly term: number
   readonly restores: number
+  firstSync: Exclude<FirstSync, 'no-ticket'>
 }
+
+/**
+ * What the valid ticket of a node's live process tells about the sync of its start.
+ *
+ * - `confirming`: gossip saw the process of this failed node before its ticket, and its inventory is to come.
+ * - `sufficient`: it adds the node and its entries, but cannot confirm a return.
+ * - `insufficient`: it is no start, or its agent does not tell. Or its token may not add the node, so its
+ *   services are refused until the leader has done that.
+ */
+export type FirstSync = 'no-ticket' | 'insufficient' | 'sufficient' | 'confirming'
 
 /** As many as a gossip pool can have members. An agent whose ticket is evicted fetches another. */
 const countMax = 65_536
@@ -53,6 +66,8 @@ const countMax = 65_536
 export class SyncTickets implements AgentSync {
   /** Notified when the catalog matches the inventory of the process that gossip knows by this name. */
   readonly inventories = new Listeners<[node: string]>()
+  /** Notified when an agent has fetched a ticket. */
+  readonly issued = new Listeners<[node: string]>()
   readonly #parts: TicketParts
   readonly #holdMs: number
   readonly #holders = new BoundedMap<string, Holder>({ countMax })
@@ -66,21 +81,29 @@ export class SyncTickets implements AgentSync {
     this.#holdMs = holdMs
   }
 
-  async issueTicket(
-    { node, nodeId, processSecret }: TicketRequest,
-    mayWriteNode: () => boolean,
-  ): Promise<IssuedTicket | undefined> {
-    const { raft, registry } = this.#parts
-    const { role, term, lastIndex } = raft.status()
-    if (role !== 'leader') throw failure('raft.not-leader')
-    const [member, process] = [this.#parts.member(node), processTagOf(processSecret)]
-    // Two agents with one name would void each other's tickets.
-    if (member?.status === 'alive' && member.tags['id'] !== nodeId) return undefined
-    // The secret of the live process is enough, so that an agent whose token was deleted can still bring its
-    // failed node back. Anybody else needs the permission, because a new ticket voids the agent's.
-    if (!this.#isLive(node, process) && !mayWriteNode()) return undefined
+  async issueTicket(request: TicketRequest, mayWriteNode: () => boolean): Promise<IssuedTicket | undefined> {
+    const { raft, registry, startRounds } = this.#parts
+    const { node, nodeId, processSecret, isStart = false } = request
+    const process = processTagOf(processSecret)
+    const isEntitled = (): boolean => this.#isEntitled(request, process, mayWriteNode)
+    // The first sync of a node that gets traffic may bring the result of a check, which must not wait.
+    const mayWait = isStart && standingOf(registry.state, node) !== 'serving' && isEntitled()
+    const round = mayWait && startRounds?.enter(node)
+    if (round) await round
+    if (!isEntitled()) return undefined
+    const { term, lastIndex } = raft.status()
+    const member = this.#parts.member(node)
     const ticket = registry.newId()
-    this.#holders.set(foldCase(node), { ticket, nodeId, process, term, restores: registry.state.restores })
+    const isReturning = this.#isReturning(node, process)
+    this.#holders.set(foldCase(node), {
+      ticket,
+      nodeId,
+      process,
+      term,
+      restores: registry.state.restores,
+      firstSync: !isStart || !mayWriteNode() ? 'insufficient' : isReturning ? 'confirming' : 'sufficient',
+    })
+    this.issued.notify(node)
     // The old ticket is void now, but writes that passed with it may still be in the log. The agent's next
     // read must see them. The barrier proves that no other leader is accepting more.
     await raft.readBarrier(this.#holdMs)
@@ -96,6 +119,29 @@ export class SyncTickets implements AgentSync {
       isReplaced: this.#replaced.has(foldCase(node)),
       ...(namespaces.length > 0 && { namespaces }),
     }
+  }
+
+  /** Throws unless this server leads. */
+  #isEntitled({ node, nodeId }: TicketRequest, process: string, mayWriteNode: () => boolean): boolean {
+    if (this.#parts.raft.status().role !== 'leader') throw failure('raft.not-leader')
+    const member = this.#parts.member(node)
+    // Two agents with one name would void each other's tickets.
+    if (member?.status === 'alive' && member.tags['id'] !== nodeId) return false
+    // The secret of the live process is enough, so that an agent whose token was deleted can still bring its
+    // failed node back. Anybody else needs the permission, because a new ticket voids the agent's.
+    return this.#isLive(node, process) || mayWriteNode()
+  }
+
+  firstSyncOf(node: string): FirstSync {
+    const holder = this.#validHolderOf(node)
+    return holder && this.#isLive(node, holder.process) ? holder.firstSync : 'no-ticket'
+  }
+
+  addWaitingNode(node: string): Promise<void> | undefined {
+    const { startRounds, isOutsideDefault, registry } = this.#parts
+    const isHeldBack =
+      !isOutsideDefault && startRounds?.isWaiting(node) && !registry.state.catalog.nodeRecord(node)
+    return isHeldBack ? this.#addNode(node) : undefined
   }
 
   requireTicket(node: string, ticket: string): void {
@@ -117,8 +163,9 @@ export class SyncTickets implements AgentSync {
     const holder = this.#holderOf(node, used)
     // An inventory uses up its ticket. A late copy of it would otherwise remove what was registered since.
     const ticket = (holder.ticket = registry.newId())
+    if (holder.firstSync === 'confirming') holder.firstSync = 'sufficient'
     const fence = (): void => this.requireTicket(node, ticket)
-    const isReturning = standingOf(state, node) === 'failed' && this.#isLive(node, holder.process)
+    const isReturning = this.#isReturning(node, holder.process)
     const isOwnNode = state.catalog.nodeRecord(node)?.id === holder.nodeId
     const wanted = inventoryCommands(state, node, inventory, {
       isReplaced: this.#replaced.has(foldCase(node)),
@@ -175,16 +222,22 @@ export class SyncTickets implements AgentSync {
   }
 
   #holderOf(node: string, ticket: string): Holder {
+    const holder = this.#validHolderOf(node)
+    if (holder?.ticket !== ticket) throw failure('sync.ticket-void')
+    return holder
+  }
+
+  #validHolderOf(node: string): Holder | undefined {
     const { raft, registry } = this.#parts
     const holder = this.#holders.get(foldCase(node))
     // In another term, another leader may have issued a newer ticket. After a restore, the catalog is no
     // longer what the agent has read.
-    const isValid =
-      holder?.ticket === ticket &&
-      holder.term === raft.status().term &&
-      holder.restores === registry.state.restores
-    if (!isValid) throw failure('sync.ticket-void')
-    return holder
+    const isValid = holder?.term === raft.status().term && holder.restores === registry.state.restores
+    return isValid ? holder : undefined
+  }
+
+  #isReturning(node: string, process: string): boolean {
+    return standingOf(this.#parts.registry.state, node) === 'failed' && this.#isLive(node, process)
   }
 
   /** Whether this is the process that gossip now sees under the name. It publishes the hash of its secret. */

@@ -17,18 +17,18 @@ import { checkDataJson, readCheck } from '../../../consul-json/check.ts'
 import { membersOf, text, list } from '../../../records/decode.ts'
 import { outerNodeJson, readNode } from '../../../consul-json/node.ts'
 import type { CatalogChange } from './core/compare.ts'
-import { isDenial, type Reading, type Refusal, type SentChange } from './core/types.ts'
+import { isDenial, type Reading, type Refusal, type SentChange, type TicketResult } from './core/types.ts'
 import {
   inventoryPath,
   keepTagsHeader,
   listedInHeader,
   processHeader,
+  readTargetsOf,
   syncHeader,
   ticketHeader,
   ticketPath,
   type Inventory,
   type InventoryResult,
-  type IssuedTicket,
 } from '../../../ports/agent-sync.ts'
 
 export interface NodeCatalogParts {
@@ -38,6 +38,8 @@ export interface NodeCatalogParts {
   readonly node: NodeData
   readonly processSecret: string
   readonly isOutsideDefault?: boolean
+  /** The sync begins with the agent, and not for a caller who waits for it. */
+  readonly isStart?: boolean
   readonly onListedIn?: ((namespaces: readonly string[]) => void) | undefined
 }
 
@@ -52,9 +54,11 @@ const timedOut: ApiReply = { status: 504, headers: {}, body: Buffer.from('no ans
 export class NodeCatalog {
   readonly #parts: NodeCatalogParts
   readonly #stopped = new Cancellation()
+  #isStart: boolean
 
   constructor(parts: NodeCatalogParts) {
     this.#parts = parts
+    this.#isStart = parts.isStart ?? false
   }
 
   /** Cancels all pending requests. */
@@ -62,18 +66,21 @@ export class NodeCatalog {
     this.#stopped.cancel()
   }
 
-  async fetchTicket(): Promise<IssuedTicket | Refusal> {
+  /** A leader of 0.10.0 ignores `IsStart` and `WantsReads`. */
+  async fetchTicket(): Promise<TicketResult | Refusal> {
     const { node, processSecret } = this.#parts
     const reply = await this.#ask('PUT', ticketPath, {
-      body: { Node: node.name, ID: node.id },
+      body: { Node: node.name, ID: node.id, IsStart: this.#isStart, WantsReads: true },
       headers: { [processHeader]: processSecret },
     })
+    if (reply.status === 200) this.#isStart = false
     decoded(reply, ({ Namespaces }) => this.#parts.onListedIn?.(list(text)(Namespaces)))
-    return decoded(reply, ({ Ticket, Standing, IsReplaced }) => ({
+    return decoded(reply, ({ Ticket, Standing, IsReplaced, Reads }) => ({
       ticket: text(Ticket),
       // An unknown value counts as `serving`, the only one that holds back no check result.
       standing: Standing === 'failed' || Standing === 'unlisted' ? Standing : 'serving',
       isReplaced: IsReplaced === true,
+      reading: Reads === undefined ? undefined : readingIn(Reads),
     }))
   }
 
@@ -95,14 +102,11 @@ export class NodeCatalog {
     }))
   }
 
-  /** `?registered` leaves out operators' overrides, which the agent would otherwise try to undo. */
   async read(): Promise<Reading | Refusal> {
-    const name = encodeURIComponent(this.#parts.node.name)
     const headers = { [omissionsHeader]: '1' }
-    const replies = await Promise.all([
-      this.#ask('GET', `/v1/catalog/node-services/${name}?registered&consistent`, { headers }),
-      this.#ask('GET', `/v1/health/node/${name}?registered&consistent`, { headers }),
-    ])
+    const read = (target: string): Promise<ApiReply> => this.#ask('GET', `${target}&consistent`, { headers })
+    const [services, checks] = readTargetsOf(this.#parts.node.name)
+    const replies = await Promise.all([read(services), read(checks)])
     const listedIn = replies[0].headers[listedInHeader]
     if (listedIn) this.#parts.onListedIn?.(listedIn.split(','))
     const refusals = replies.flatMap((reply) => refusalOf(reply) ?? [])
@@ -198,14 +202,25 @@ function decoded<T>(reply: ApiReply, decode: (json: ReturnType<typeof membersOf>
 }
 
 function readingOf(services: ApiReply, checks: ApiReply): Reading | Refusal {
-  return decoded(services, ({ Node, Services }) => ({
-    contents: {
-      node: readNode(Node),
-      services: byId(Services, readService),
-      checks: byId(JSON.parse(checks.body.toString()), readCheck),
-    },
+  return decoded(services, (node) => ({
+    contents: contentsOf(node, checks.body.toString()),
     isPartial: [services, checks].some(isPartial),
   }))
+}
+
+/** The same two answers, as a ticket brings them. */
+function readingIn(reads: unknown): Reading {
+  const { Services, Checks, IsPartial } = membersOf(reads)
+  const contents = contentsOf(membersOf(JSON.parse(text(Services))), text(Checks))
+  return { contents, isPartial: IsPartial !== false }
+}
+
+function contentsOf({ Node, Services }: ReturnType<typeof membersOf>, checks: string): Reading['contents'] {
+  return {
+    node: readNode(Node),
+    services: byId(Services, readService),
+    checks: byId(JSON.parse(checks), readCheck),
+  }
 }
 
 function byId<T extends { readonly id: string }>(

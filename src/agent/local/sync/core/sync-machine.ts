@@ -20,14 +20,10 @@ import {
   type SyncEvent,
   type SyncInputs,
   type SyncLog,
+  type TicketResult,
 } from './types.ts'
 import { type Write, WriteBatch } from './writes.ts'
-import {
-  wiped,
-  type Inventory,
-  type InventoryResult,
-  type IssuedTicket,
-} from '../../../../ports/agent-sync.ts'
+import { wiped, type Inventory, type InventoryResult } from '../../../../ports/agent-sync.ts'
 import { tagsAfterRead, tagsAfterWrite, withTagIntent } from './tags.ts'
 import { Ticket } from './ticket.ts'
 
@@ -57,7 +53,8 @@ type Phase =
  * Decides how this node is kept up to date in the catalog. It runs one *pass* at a time:
  *
  * 1. Fetch a *ticket*, if due. Writes carry it, and the leader rejects late ones that have an older ticket.
- * 2. Read the catalog, if due. In between, acknowledged changes tell what it has.
+ * 2. Read the catalog, if due and the ticket has not brought it. In between, acknowledged changes tell
+ *    what it has.
  * 3. Write the differences. A rejected change still differs in the next pass, so there is no queue.
  * 4. Send the *inventory* of all local IDs, if due. The leader then removes leftovers that ACLs hide from
  *    reads, and lets a failed node return.
@@ -87,6 +84,8 @@ export class SyncMachine {
   #hidden: HiddenResults | undefined
   #hasLostData: boolean
   #isFirstInventory = true
+  /** A precaution has arrived during the first pass. */
+  #hasPrecaution = false
   /** Counts local changes. */
   #version = 0
   /** The version at which the last pass began. */
@@ -175,12 +174,7 @@ export class SyncMachine {
         this.#version += 1
         return this.#removals.add(event.removal, this.#nowMs)
       case 'sync-soon':
-        if (this.#schedule.readDenial) this.#forgetEntries()
-        return this.#schedule.readSoon(
-          this.#nowMs,
-          // The read can wait if the catalog is probably intact, and has every local change.
-          event.isPrecaution === true && this.#version === this.#settledVersion,
-        )
+        return this.#syncSoon(event.isPrecaution === true)
       case 'sync-requested':
         this.#ticket.isDue = true
         return this.#schedule.readBy(this.#nowMs)
@@ -195,6 +189,16 @@ export class SyncMachine {
         // Requests that a stop has cancelled still report their end.
         if (phase.is !== 'stopped') this.#continuePass(event, phase)
     }
+  }
+
+  #syncSoon(isPrecaution: boolean): void {
+    // A starting agent finds its servers while its first pass waits for them. Comparing again for each would
+    // double the cost of a start, so such a precaution counts only if that pass fails.
+    const isFirstPass = this.#settledVersion === 0 && this.#phase.is !== 'idle'
+    if (isPrecaution && isFirstPass) return void (this.#hasPrecaution = true)
+    if (this.#schedule.readDenial) this.#forgetEntries()
+    // The read can wait if the catalog is probably intact, and has every local change.
+    this.#schedule.readSoon(this.#nowMs, isPrecaution && this.#version === this.#settledVersion)
   }
 
   #continuePass(event: SyncEvent, phase: Phase): void {
@@ -234,15 +238,18 @@ export class SyncMachine {
     this.#emit({ kind: 'ticket' })
   }
 
-  #onTicket(result: IssuedTicket | Refusal): void {
+  #onTicket(result: TicketResult | Refusal): void {
     // A denial, or a server without tickets, must not stop health updates: the pass goes on without one.
     const isTransient = 'code' in result && !isDenial(result) && result.code !== 'unsupported'
     if (isTransient) {
       this.#ticket.isDue = true
       return this.#endPass({ isAnswered: false, refusal: result })
     }
-    this.#ticket.receive('code' in result ? undefined : result)
-    this.#read()
+    const issued = 'code' in result ? undefined : result
+    this.#ticket.receive(issued)
+    if (!issued?.reading) return this.#read()
+    if (this.#ticket.isBare(issued.reading)) this.#noteInventory()
+    this.#onRead(issued.reading)
   }
 
   #read(): void {
@@ -417,16 +424,20 @@ export class SyncMachine {
       return this.#endPass({ ...outcome, refusal: result })
     }
     ticket.value = result.ticket
-    ticket.needsInventory = false
-    // These two let the leader remove even what others have registered, which must happen only once.
-    this.#hasLostData = false
-    this.#isFirstInventory = false
+    this.#noteInventory()
     if (result.hasRemoved) {
       // What was known of the catalog may include the removed entries.
       if (this.#schedule.readDenial) this.#forgetEntries()
       this.#schedule.readBy(this.#nowMs)
     }
     this.#endPass(outcome)
+  }
+
+  #noteInventory(): void {
+    this.#ticket.needsInventory = false
+    // These two let the leader remove even what others have registered, which must happen only once.
+    this.#hasLostData = false
+    this.#isFirstInventory = false
   }
 
   /**
@@ -443,6 +454,8 @@ export class SyncMachine {
     const hadWarned = this.#schedule.failures >= quietFailures
     this.#phase = { is: 'idle' }
     this.#schedule.notePass(outcome, this.#nowMs)
+    if (this.#hasPrecaution && refusal) this.#syncSoon(true)
+    this.#hasPrecaution = false
     if (this.#schedule.failures === quietFailures)
       this.#log.warn('could not update this node in the catalog; retrying', { reason: refusal?.reason })
     if (hadWarned && !refusal) {

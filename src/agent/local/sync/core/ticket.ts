@@ -41,6 +41,15 @@ export class Ticket {
     this.needsInventory = issued !== undefined
   }
 
+  /**
+   * Whether this read, which came with the ticket, shows a node that has no entries and has not failed. An
+   * inventory would have nothing to remove, claim or bring back.
+   */
+  isBare({ contents: { services, checks }, isPartial }: Reading): boolean {
+    const isEmpty = !isPartial && services.size === 0 && checks.keys().every((id) => id === ofLeader.check)
+    return isEmpty && this.#standing === 'unlisted' && !this.#isReplaced
+  }
+
   /** Returns false if the next pass should wait. */
   noteVoid(): boolean {
     this.isDue = true

@@ -60,7 +60,7 @@ export type SyncEvent =
   | { readonly kind: 'sync-now' }
   /** The leader asks for a full pass, and may wait for its inventory. */
   | { readonly kind: 'sync-requested' }
-  | { readonly kind: 'ticket-done'; readonly result: IssuedTicket | Refusal }
+  | { readonly kind: 'ticket-done'; readonly result: TicketResult | Refusal }
   | { readonly kind: 'inventory-done'; readonly result: InventoryResult | Refusal }
   | { readonly kind: 'prepared' }
   | { readonly kind: 'read-done'; readonly result: Reading | Refusal }
@@ -120,6 +120,11 @@ export interface Reading {
   readonly contents: KnownContents
   /** The token may not see some entries, so what is missing is unknown, not absent. */
   readonly isPartial: boolean
+}
+
+export interface TicketResult extends IssuedTicket {
+  /** What the leader has read after it issued the ticket. Without it, the agent reads. */
+  readonly reading?: Reading | undefined
 }
 
 /** What the catalog had when this process began to sync. */
