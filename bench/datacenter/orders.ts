@@ -45,8 +45,8 @@ export type Report =
       readonly host: string
       readonly knowsPool: boolean
     }
-  /** The host has sent its inventory while the leader was waiting for it. */
-  | { readonly kind: 'confirmed'; readonly number: number }
+  /** Whether the host has sent its inventory while the leader was waiting for it. */
+  | { readonly kind: 'confirmed'; readonly number: number; readonly isConfirmed: boolean }
 
 export type Simulator = (order: Order) => void
 

@@ -7,7 +7,7 @@ import { schema } from '../../src/features/features.ts'
 import type { Identity } from '../identity.ts'
 import { flagsOf, startApplication } from './host.ts'
 import { gossip } from './light-pool.ts'
-import type { ClientSetup, Simulator } from './orders.ts'
+import { report, type ClientSetup, type Simulator } from './orders.ts'
 import { startingHost, type HostState } from './starting-host.ts'
 
 /** An error may mean that the product uses something which a light part lacks. */
@@ -37,6 +37,13 @@ async function startHost(host: HostState, config: AgentConfig, application: () =
   }
 }
 
+/** A first request after the inventory shows that the inventory came before the leader had seen the host. */
+function noteSyncRequest(host: HostState | undefined, namespace: string): void {
+  if (!host || host.syncRequestedIn.has(namespace)) return
+  host.syncRequestedIn.add(namespace)
+  if (host.confirmedIn === namespace) report({ kind: 'confirmed', number: host.number, isConfirmed: false })
+}
+
 export function ourClients(setup: ClientSetup): Simulator {
   const configs = new Map<number, AgentConfig>()
   const states = new Map<number, HostState>()
@@ -59,7 +66,7 @@ export function ourClients(setup: ClientSetup): Simulator {
       const stopped = Promise.resolve(lives.get(order.number)).then((stop) => stop?.())
       return void lives.set(order.number, stopped)
     }
-    if (order.kind === 'query') states.get(order.number)?.syncRequestedIn.add(atob(order.payload))
+    if (order.kind === 'query') noteSyncRequest(states.get(order.number), atob(order.payload))
     gossip.take(order)
   }
 }

@@ -52,8 +52,10 @@ function reportingReturn(next: ClassifiedHandler, host: HostState): ClassifiedHa
     if (path === ticketPath) returningIn[reply.body.includes('"failed"') ? 'add' : 'delete'](namespace)
     const isInventory = path === inventoryPath && reply.status === 200
     const isOfInstances = isInventory && request.body.includes('service-')
-    if (isOfInstances && returningIn.has(namespace) && host.syncRequestedIn.has(namespace ?? ''))
-      report({ kind: 'confirmed', number: host.number })
+    if (isOfInstances && returningIn.has(namespace)) {
+      host.confirmedIn = namespace ?? ''
+      report({ kind: 'confirmed', number: host.number, isConfirmed: true })
+    }
     return reply
   }
 }

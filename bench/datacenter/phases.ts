@@ -15,6 +15,8 @@ const [restMs, awayMs] = [1_000 * option('rest', 30), 1_000 * option('away', 120
 const idleMs = 1_000 * option('idle', 240)
 const [startsPerSecond, joinsPerSecond] = [option('starts', 25), 100]
 const giveUpMs = 90_000
+/** How long the idle cost is measured around the starts, and how long their work may go on after the last. */
+const [rateMs, lateWorkMs] = [6_000, 2_000]
 
 const seconds = (ms: number): string =>
   Number.isFinite(ms) ? `${(ms / 1_000).toFixed(1)} s` : `over ${giveUpMs / 1_000} s`
@@ -47,15 +49,35 @@ async function checksIn(
   return checks.filter(({ Node }) => Node.startsWith('app-')).length
 }
 
+/** The servers' processor time in each second, while nothing happens. */
+async function idleRate(datacenter: Datacenter): Promise<number> {
+  const before = datacenter.serverSeconds()
+  await sleep(rateMs)
+  return (1_000 * (datacenter.serverSeconds() - before)) / rateMs
+}
+
 async function start(datacenter: Datacenter): Promise<Rows> {
   const { cluster, size } = datacenter
+  await sleep(rateMs / 2)
+  const rateBefore = await idleRate(datacenter)
+  const [beganMs, usedBefore] = [performance.now(), datacenter.serverSeconds()]
   await paced(size, startsPerSecond, (number) => datacenter.hosts.start(number))
+  const startedMs = performance.now()
   const follower = await cluster.follower()
   const tookMs = await until(
     async () => (await checksIn('passing', follower, cluster)) === size * (instancesPerHost + 1),
     2_000,
   )
-  return { 'all are listed, after the last start': seconds(tookMs) }
+  await sleep(lateWorkMs)
+  const [endedMs, used] = [performance.now(), datacenter.serverSeconds() - usedBefore]
+  const rateAfter = await idleRate(datacenter)
+  // The idle cost rises evenly while the hosts start.
+  const idleCostMs =
+    ((rateBefore + rateAfter) / 2) * (startedMs - beganMs) + rateAfter * (endedMs - startedMs)
+  return {
+    'all are listed, after the last start': seconds(tookMs),
+    'a start costs the servers': `${((1_000 * used - idleCostMs) / size).toFixed(1)} ms`,
+  }
 }
 
 /** Starts the servers that the last phase has killed, and lets its work end. */

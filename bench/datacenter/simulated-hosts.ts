@@ -95,7 +95,7 @@ export class SimulatedHosts {
 
   #take(report: Report): void {
     if (report.kind === 'ready' || !this.#running.has(report.number)) return
-    if (report.kind === 'confirmed') this.confirmed.add(report.number)
+    if (report.kind === 'confirmed') this.confirmed[report.isConfirmed ? 'add' : 'delete'](report.number)
     else if (report.kind === 'tags') this.pool.announce(report.number, report.tags)
     else {
       const { id, number, host, knowsPool } = report

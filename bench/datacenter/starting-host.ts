@@ -5,6 +5,8 @@ export interface HostState {
   readonly number: number
   /** Where the leader has asked for a sync since this start. The name is empty for `default`. */
   readonly syncRequestedIn: Set<string>
+  /** Where its inventory has brought its instances back, unless the leader asks for a first sync after it. */
+  confirmedIn?: string
 }
 
 export const startingHost = new AsyncLocalStorage<HostState>()
