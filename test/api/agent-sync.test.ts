@@ -1,6 +1,7 @@
 /** The requests of an agent's sync, from its client to the leader's handlers. */
 import { expect, test } from 'vitest'
 import type { CatalogChange } from '../../src/agent/local/sync/core/compare.ts'
+import type { TicketResult } from '../../src/agent/local/sync/core/types.ts'
 import { NodeCatalog } from '../../src/agent/local/sync/node-catalog.ts'
 import { newestLevel } from '../../src/base/format-level.ts'
 import { inventoryPath, ticketPath, type Inventory, type IssuedTicket } from '../../src/ports/agent-sync.ts'
@@ -129,4 +130,28 @@ test('a ticket needs a name, which has at most 1,024 characters together with th
 
 test.each([ticketPath, inventoryPath])('%s exists only for agents', async (path) => {
   expect((await aclWorld().ask(`PUT ${path}`, { Node: node.name })).status).toBe(404)
+})
+
+test('a ticket brings what its agent would read, whatever its token may see', async () => {
+  const { world, agentWith } = await synced()
+  await world.ask('PUT /v1/acl/policy', { Name: 'node', Rules: `node "${node.name}" { policy = "write" }` })
+  const { json } = await world.ask('PUT /v1/acl/token', { Policies: [{ Name: 'node' }] })
+  const narrow = (json as { SecretID: string }).SecretID
+  const readings = []
+  for (const agent of [agentWith(management), agentWith(narrow)]) {
+    const { reading } = (await agent.fetchTicket()) as TicketResult
+    expect(reading).toEqual(await agent.read())
+    readings.push([reading?.contents.services.size, reading?.isPartial])
+  }
+  expect(readings).toEqual([
+    [1, false],
+    [0, true],
+  ])
+})
+
+test('the agent of a large node reads it itself', async () => {
+  const { agent, write } = await synced()
+  const checks = Array.from({ length: 256 }, (_, at) => aCheck(`check-${at}`))
+  await write({ kind: 'register', service: undefined, checks })
+  expect(await agent.fetchTicket()).toMatchObject({ standing: 'serving', reading: undefined })
 })

@@ -3,8 +3,9 @@ import { SyncRequestPacer } from '../../../src/agent/membership/sync-request-pac
 import { processTag, processTagOf } from '../../../src/agent/membership/sync-requests.ts'
 import { Listeners } from '../../../src/base/listeners.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
-import type { PoolMember } from '../../../src/gossip/index.ts'
+import type { MemberEvent, PoolMember } from '../../../src/gossip/index.ts'
 import { CatalogReconciler } from '../../../src/server/leader/reconcile.ts'
+import { StartRounds } from '../../../src/server/leader/start-rounds.ts'
 import { SyncTickets } from '../../../src/server/leader/sync-tickets.ts'
 import { WriteBudget } from '../../../src/server/leader/write-budget.ts'
 import type { Command } from '../../../src/state/index.ts'
@@ -27,8 +28,10 @@ export class SyncWorld {
   term = 1
   mayWriteNode = false
   readonly raft = soleLeader(() => this.term)
-  readonly #clock = new ManualClock()
+  readonly clock = new ManualClock()
+  readonly startRounds = new StartRounds(this.clock)
   readonly #reconciler: CatalogReconciler
+  #isWoken = false
   #ids = 0
 
   constructor(status: 'passing' | 'critical', tags: PoolMember['tags'] = currentTags, level = 6) {
@@ -48,28 +51,52 @@ export class SyncWorld {
       return { result: log.write(command), index: log.index }
     }
     const [registry, { pool }] = [{ state: log.store, write, newId: () => String(++this.#ids) }, this.pool]
-    this.tickets = new SyncTickets({ raft: this.raft, registry, member: (name) => pool.member(name) }, 0)
+    this.tickets = new SyncTickets(
+      { raft: this.raft, registry, member: (name) => pool.member(name), startRounds: this.startRounds },
+      0,
+    )
     this.#reconciler = new CatalogReconciler({
       raft: { status: () => expect.unreachable() },
       registry: {
         ...registry,
         foreignChanges: new Listeners(),
         agentSync: this.tickets,
+        startRounds: this.startRounds,
       },
       autopilot: { settings: anAutopilot() },
       pool,
-      writeBudget: new WriteBudget(this.#clock),
-      syncRequestPacer: new SyncRequestPacer(this.#clock),
-      clock: this.#clock,
+      writeBudget: new WriteBudget(this.clock),
+      syncRequestPacer: new SyncRequestPacer(this.clock),
+      clock: this.clock,
       log: silentLogger,
     })
-    this.#reconciler.start(() => {})
+    this.#reconciler.start(() => (this.#isWoken = true))
+  }
+
+  /** Gossip reports an event, and the leader's task follows it. */
+  async hear(kind: MemberEvent['kind'], member: PoolMember) {
+    const unfollow = this.pool.pool.onEvent((event) => {
+      this.#isWoken = this.#reconciler.onMember(event) || this.#isWoken
+    })
+    this.pool.tell(kind, member)
+    unfollow()
+    await this.wait(0)
+  }
+
+  /** Runs the passes that are requested in this time, but no full ones. */
+  async wait(ms: number) {
+    this.clock.advance(ms)
+    await settle()
+    if (!this.#isWoken) return
+    this.#isWoken = false
+    await this.#reconciler.run({ isFull: false, isStarting: () => false, isStopped: () => false })
+    await settle()
   }
 
   /** Empty if the leader issues none. */
-  async ticket({ nodeId = this.member.tags['id'] ?? '', processSecret = 'secret' } = {}) {
+  async ticket({ nodeId = this.member.tags['id'] ?? '', processSecret = 'secret', isStart = false } = {}) {
     const issued = await this.tickets.issueTicket(
-      { node: 'a', nodeId, processSecret },
+      { node: 'a', nodeId, processSecret, isStart },
       () => this.mayWriteNode,
     )
     return issued?.ticket ?? ''
@@ -90,7 +117,7 @@ export class SyncWorld {
     for (let second = 0; second < seconds; second++) {
       await this.#reconciler.run({ isFull: true, isStarting: () => false, isStopped: () => false })
       await settle()
-      this.#clock.advance(1_000)
+      this.clock.advance(1_000)
     }
     return ['db', 'foreign', 'web'].filter((name) => {
       const instances = this.log.store.instances(name).run().value

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { NodeCatalog } from '../../../../src/agent/local/sync/node-catalog.ts'
+import { jsonReply } from '../../../../src/api/replies.ts'
 import { failure } from '../../../../src/base/failure.ts'
 import { replyOf } from '../../../../src/ports/request.ts'
 import { aNode } from '../../../state/builders.ts'
@@ -14,4 +15,19 @@ test('a server without the route for tickets does not count as failed', async ()
     processSecret: 'secret',
   })
   expect(await catalog.fetchTicket()).toMatchObject({ code: 'unsupported' })
+})
+
+test('only the first ticket that a start receives may wait for a storm', async () => {
+  const replies = [replyOf(failure('raft.no-leader')), jsonReply({ Ticket: 'a' }), jsonReply({ Ticket: 'b' })]
+  const sent: unknown[] = []
+  const catalog = new NodeCatalog({
+    clock: new ManualClock(),
+    catalog: async ({ body }) => replies[sent.push(JSON.parse(body.toString()).IsStart) - 1]!,
+    datacenter: 'dc1',
+    node: aNode(),
+    processSecret: 'secret',
+    isStart: true,
+  })
+  while (sent.length < replies.length) await catalog.fetchTicket()
+  expect(sent).toEqual([true, true, false])
 })

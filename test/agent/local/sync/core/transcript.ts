@@ -48,6 +48,9 @@ const commandsByName: Readonly<Record<string, (world: World, words: string[]) =>
   },
   agents: (world, [count]) => void (world.agents = Number(count)),
   'sync-soon': (world) => world.step({ kind: 'sync-soon' }),
+  precaution: (world) => world.step({ kind: 'sync-soon', isPrecaution: true }),
+  'tickets-bring-reads': (world) => void (world.hasTicketsWithReads = true),
+  standing: (world, [standing]) => void (world.standing = standing as World['standing']),
   'sync-now': (world) => world.step({ kind: 'sync-now' }),
   /** `restart`, or `restart lost-data` */
   restart: (world, words) => world.restart({ hasLostData: words.includes('lost-data') }),

@@ -32,6 +32,8 @@ export class World {
   agents = 3
   /** The prefix of the service IDs that the agent may not read. */
   hiddenPrefix: string | undefined
+  /** Unlike a leader of 0.10.0. */
+  hasTicketsWithReads = false
   losesAnswer = false
   isHolding = false
   readonly #disk = new Map<string, Removal>()
@@ -177,9 +179,10 @@ export class World {
     if (request.kind === 'read') return this.step({ kind: 'read-done', result: refusal ?? this.#read() })
     if (request.kind === 'inventory')
       return this.step({ kind: 'inventory-done', result: refusal ?? this.#takeInventory(request.inventory) })
+    const reading = this.hasTicketsWithReads && !refusal ? this.#read() : undefined
     this.step({
       kind: 'ticket-done',
-      result: refusal ?? { ticket: String(++this.ticket), standing: this.standing },
+      result: refusal ?? { ticket: String(++this.ticket), standing: this.standing, reading },
     })
   }
 
