@@ -20,7 +20,7 @@ export const timing = `-hcl=performance { raft_multiplier = ${option('multiplier
 const management = '11111111-2222-3333-4444-555555555555'
 const key = Buffer.alloc(32, 1).toString('base64')
 const acl = `acl { enabled = true default_policy = "deny" tokens { initial_management = "${management}" default = "${management}" } }`
-const watch = `watches = [{ type = "health_changes" name = "on-call" http_handler_config { path = "http://127.0.0.1:${receiverPort}/" } }]`
+export const alertWatch = `watches = [{ type = "health_changes" name = "on-call" http_handler_config { path = "http://127.0.0.1:${receiverPort}/" } }]`
 const namespaces = Array.from({ length: 10 }, (_, at) => `n${at}`)
 
 /** Its agents join through all servers. */
@@ -37,7 +37,7 @@ function product(
 }
 
 const secured = (name: string, inside?: readonly string[]): Product =>
-  withServerSettings(product(name, ours, [`-encrypt=${key}`, `-hcl=${acl}`], inside), [watch])
+  withServerSettings(product(name, ours, [`-encrypt=${key}`, `-hcl=${acl}`], inside), [alertWatch])
 
 const consul = findProgram('consul')
 

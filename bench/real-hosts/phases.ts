@@ -3,9 +3,8 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { eventually } from '../../test/support/eventually.ts'
 import { BenchCluster } from '../clusters.ts'
 import { median } from '../median.ts'
-import { nodeNameOf } from '../products.ts'
 import { RealHost } from './real-host.ts'
-import { instancesOf, securedProduct, serviceOf, tokenOf } from './secured-product.ts'
+import { instancesOf, prepare, securedProduct, serviceOf } from './secured-product.ts'
 
 export interface Plan {
   readonly hosts: number
@@ -58,20 +57,6 @@ async function usageOf(
     `${cluster.product.name}, ${name}: the servers took ${extra.toFixed(2)} s more than the control`,
   )
   return { extra, control: after.control - before.control, hosts: after.hosts - before.hosts }
-}
-
-async function createTokens({ cluster, hosts }: Run): Promise<void> {
-  const { api } = await cluster.leader()
-  const create = async (kind: 'policy' | 'token', record: object): Promise<void> => {
-    const { status, body } = await api.request('PUT', `/v1/acl/${kind}`, { body: JSON.stringify(record) })
-    if (status !== 200) throw new Error(`could not create a ${kind}: ${body.toString()}`)
-  }
-  const Rules = 'node_prefix "" { policy = "read" } service_prefix "service-" { policy = "write" }'
-  await create('policy', { Name: 'hosts', Rules })
-  for (const { number } of hosts) {
-    const NodeIdentities = [{ NodeName: nodeNameOf(cluster.product.name, 4 + number), Datacenter: 'dc1' }]
-    await create('token', { SecretID: tokenOf(number), Policies: [{ Name: 'hosts' }], NodeIdentities })
-  }
 }
 
 const running = ({ hosts }: Run): readonly RealHost[] => hosts.filter(({ isRunning }) => isRunning)
@@ -164,7 +149,7 @@ export async function measure(title: string, program: string, plan: Plan): Promi
   const run = { plan, cluster, control, hosts }
   try {
     for (const each of [cluster, control]) each.servers.forEach((server) => each.startAgent(server))
-    await Promise.all([createTokens(run), control.leader()])
+    await Promise.all([prepare(cluster, hosts), control.leader()])
     await sleep(2 * plan.restMs)
     return await runPhases(run)
   } finally {
