@@ -18,6 +18,8 @@ const lineBytesTypical = 128
  * failed. One known member is enough, so large pools need not sync every disk at each join.
  */
 const syncedMembersMax = 32
+/** In larger pools, a member's line waits this long for others. In a storm, every agent would otherwise write for each host. */
+const memberDelayMs = 500
 const clockWords = { member: 'clock', event: 'event-clock', query: 'query-clock' } as const
 const clockKinds = ['member', 'event', 'query'] as const
 const leaveLine = 'leave\n'
@@ -41,7 +43,7 @@ export class KnownMembers {
   /** The file lacks lines, or ends with an incomplete one. */
   #needsRewrite = false
   #isFailing = false
-  #retry: NodeJS.Timeout | undefined
+  #timer: NodeJS.Timeout | undefined
   #left = false
 
   private constructor(path: string, log: Logger, content: Content & { readonly bytes: number }) {
@@ -84,7 +86,10 @@ export class KnownMembers {
     const moved = clockKinds.filter((kind) => clocks[kind] > this.#clocks[kind])
     if (moved.length === 0) return
     this.#clocks = clocks
-    this.#append(moved.map((kind) => clockLine(clocks, kind)).join(''))
+    const lines = moved.map((kind) => clockLine(clocks, kind)).join('')
+    // The other two clocks keep a restarted agent from handling an event or a query twice.
+    if (moved.every((kind) => kind === 'member')) this.#appendSoon(lines)
+    else this.#append(lines)
   }
 
   record({ kind, member }: MemberEvent): void {
@@ -94,10 +99,10 @@ export class KnownMembers {
     // A member that restarted at another address may never have failed.
     if (kind === 'join' || (kind === 'update' && this.#alive.get(name) !== address)) {
       this.#alive.set(name, address)
-      this.#append(`alive: ${name} ${address}\n`)
+      this.#appendSoon(`alive: ${name} ${address}\n`)
     } else if (kind === 'leave' || kind === 'failed') {
       this.#alive.delete(name)
-      this.#append(`not-alive: ${name}\n`)
+      this.#appendSoon(`not-alive: ${name}\n`)
     }
   }
 
@@ -109,9 +114,15 @@ export class KnownMembers {
 
   /** Resolves when everything is written, or the disk fails or stalls. */
   async close(): Promise<void> {
-    if (this.#needsRewrite) this.#append('')
+    if (this.#needsRewrite || this.#timer) this.#append('')
     await fileWrites.unlessStalled(async () => this.#writing).catch(() => {})
-    clearTimeout(this.#retry)
+    clearTimeout(this.#timer)
+  }
+
+  #appendSoon(line: string): void {
+    if (this.#alive.size <= syncedMembersMax) return this.#append(line)
+    this.#pending += line
+    this.#timer ??= setTimeout(() => this.#append(''), memberDelayMs).unref()
   }
 
   #append(line: string): void {
@@ -123,7 +134,8 @@ export class KnownMembers {
     )
     if (this.#writtenBytes + this.#pending.length > bytesMax) this.#needsRewrite = true
     if (this.#needsRewrite) this.#pending = ''
-    clearTimeout(this.#retry)
+    clearTimeout(this.#timer)
+    this.#timer = undefined
     this.#writing ??= this.#write()
   }
 
@@ -139,7 +151,7 @@ export class KnownMembers {
       if (!this.#isFailing) this.#log.warn(`could not save the known members; ${effect}`, fields)
       this.#isFailing = true
       this.#needsRewrite = true
-      this.#retry = setTimeout(() => this.#append(''), writeRetryMs).unref()
+      this.#timer ??= setTimeout(() => this.#append(''), writeRetryMs).unref()
     }
     this.#writing = undefined
   }

@@ -3,8 +3,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { silentLogger } from '../../../src/base/logger.ts'
-import { KnownMembers } from '../../../src/gossip/driver/known-members.ts'
+import { KnownMembers, readKnownMembers } from '../../../src/gossip/driver/known-members.ts'
 import type { MemberEvent } from '../../../src/gossip/ports.ts'
+import { eventually } from '../../support/eventually.ts'
 
 let folder: string
 let file: string
@@ -118,4 +119,19 @@ test('without a writable folder the pool still works, but remembers nothing', as
   await expect(
     KnownMembers.open(join(folder, 'x', 'y'), { log: silentLogger, rejoinAfterLeave: false }),
   ).rejects.toThrow()
+})
+
+test('in a large pool, joins are written together, and at the latest when the agent stops', async () => {
+  const known = await open()
+  const saved = async () => (await readKnownMembers(file, false)).size
+  const join = (at: number) => known.record(event('join', `host-${at}`))
+  for (let at = 0; at < 32; at++) join(at)
+  await known.close()
+  join(32)
+  join(33)
+  expect(await saved()).toBe(32)
+  await eventually('both are saved', async () => (await saved()) === 34)
+  join(34)
+  await known.close()
+  expect(await saved()).toBe(35)
 })
