@@ -3,6 +3,7 @@ import type { Address } from '../../base/net/address.ts'
 import { shuffle, type Random } from '../../base/random.ts'
 import type { Tags } from '../wire/serf-messages.ts'
 import type { PeerState } from '../wire/swim-messages.ts'
+import type { PeerIndex } from './peer-index.ts'
 import type { Suspicion } from './suspicion.ts'
 
 /** More than any real pool has. Forged members must not fill the memory. */
@@ -41,12 +42,14 @@ export function sameAddress(a: Address, b: Address): boolean {
 /** All known members in random order, in which they are probed. */
 export class Roster {
   readonly #random: Random
+  readonly #index: PeerIndex | undefined
   readonly #byName = new Map<string, Peer>()
   #order: Peer[] = []
   #cursor = 0
   #turn = 0
 
-  constructor(random: Random) {
+  constructor(random: Random, index?: PeerIndex) {
+    this.#index = index
     this.#random = random
   }
 
@@ -70,11 +73,24 @@ export class Roster {
   /** Inserts at a random position, so that new members are not all probed at the end of the round. */
   add(peer: Peer): Peer {
     this.#byName.set(peer.name, peer)
+    this.#index?.add(peer)
     const place = this.#random.below(this.#order.length + 1)
     const moved = this.#order[place]
     this.#order[place] = peer
     if (moved) this.#order.push(moved)
     return peer
+  }
+
+  setTags(peer: Peer, tags: Tags): void {
+    this.#index?.delete(peer)
+    peer.tags = tags
+    this.#index?.add(peer)
+  }
+
+  /** The members with these names, and those that the index finds for these IDs. */
+  find(names: Iterable<string>, ids: Iterable<string | undefined>): readonly Peer[] {
+    const named = [...names].flatMap((name) => this.get(name) ?? [])
+    return [...new Set([...(this.#index?.find(ids) ?? []), ...named])]
   }
 
   /**
@@ -121,7 +137,10 @@ export class Roster {
     invariant(this.#order.length === this.#byName.size, 'the probe order has each member once')
     for (const { state, suspicion } of this.#order)
       invariant((state === 'suspect') === (suspicion !== undefined), 'exactly the suspects have a suspicion')
-    for (const peer of this.#order) if (expired(peer)) this.#byName.delete(peer.name)
+    for (const peer of this.#order.filter(expired)) {
+      this.#byName.delete(peer.name)
+      this.#index?.delete(peer)
+    }
     this.#order = shuffle([...this.#byName.values()], this.#random)
     this.#cursor = 0
   }

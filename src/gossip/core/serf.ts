@@ -19,6 +19,7 @@ import { BroadcastQueue } from './broadcast-queue.ts'
 import type { Context } from './context.ts'
 import { broadcastBytesMax } from './packet-sender.ts'
 import type { LamportClock } from './lamport.ts'
+import { PeerIndex } from './peer-index.ts'
 import { Members } from './members.ts'
 import { NameConflict } from './name-conflict.ts'
 import { Coordinates } from './coordinates.ts'
@@ -35,7 +36,7 @@ export interface SerfParts {
   readonly context: Context
   readonly settings: Pick<
     PoolSettings,
-    'name' | 'tags' | 'refuse' | 'refuseUnion' | 'nameLost' | 'nameClaimed'
+    'name' | 'tags' | 'refuse' | 'refuseUnion' | 'shortJoins' | 'nameLost' | 'nameClaimed'
   >
   readonly address: Address
   /** Selects messages of other members that are neither applied nor passed on. */
@@ -78,6 +79,7 @@ export class Serf implements SwimListener {
       tags: settings.tags,
       refuse: settings.refuse,
       refuseUnion: settings.refuseUnion,
+      index: settings.shortJoins?.role === 'answers' ? new PeerIndex(settings.shortJoins) : undefined,
       listener: this,
       queues: Object.values(this.#queues),
     })

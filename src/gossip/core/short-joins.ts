@@ -27,7 +27,7 @@ export const acceptsPart = ({ userState }: PushPull): boolean =>
 /** Undefined if this join gets the whole state. */
 export function shortAnswerTo(
   request: PushPull,
-  swim: Pick<Swim, 'present' | 'peers' | 'pick' | 'remote'>,
+  swim: Pick<Swim, 'present' | 'find' | 'pick' | 'remote'>,
   { isServer, idOf }: ShortJoinRules,
 ): ShortAnswer | undefined {
   const { nodes } = request
@@ -37,7 +37,7 @@ export function shortAnswerTo(
   ids.delete(undefined)
   const decides = ({ name, tags }: Peer): boolean => isServer(tags) || names.has(name) || ids.has(idOf(tags))
   const sample = swim.pick(sampleSize, (peer) => !decides(peer))
-  return sample.length === 0 ? undefined : { deciding: swim.peers().filter(decides), sample }
+  return sample.length === 0 ? undefined : { deciding: swim.find(names, ids), sample }
 }
 
 /**

@@ -19,6 +19,7 @@ import type { BroadcastQueue } from './broadcast-queue.ts'
 import type { Context } from './context.ts'
 import { PacketSender } from './packet-sender.ts'
 import { Health } from './health.ts'
+import type { PeerIndex } from './peer-index.ts'
 import { Prober } from './prober.ts'
 import { isAlive, RemoteStates } from './remote-states.ts'
 import { isDown, peersMax, Roster, sameAddress, type Peer } from './roster.ts'
@@ -53,6 +54,8 @@ interface SwimParts {
   readonly tags: Tags
   readonly refuse: PoolSettings['refuse']
   readonly refuseUnion: PoolSettings['refuseUnion']
+  /** Only where joins get short answers. */
+  readonly index?: PeerIndex | undefined
   readonly listener: SwimListener
   /** The queues of the layer above. */
   readonly queues: readonly BroadcastQueue[]
@@ -78,7 +81,7 @@ export class Swim {
     this.#parts = parts
     this.#context = parts.context
     const { timers, timing, random } = parts.context
-    this.#roster = new Roster(random)
+    this.#roster = new Roster(random, parts.index)
     this.remote = new RemoteStates(parts, this.#roster)
     this.#announcements = new Announcements(() => retransmitLimit(timing.retransmitMult, this.#poolSize))
     const { own, refutation, routine } = this.#announcements.queues
@@ -166,7 +169,7 @@ export class Swim {
 
   /** Changes our tags and announces them. `done` is called when they were sent often enough. */
   setTags(tags: Tags, done?: () => void): void {
-    this.self.tags = tags
+    this.#roster.setTags(this.self, tags)
     this.self.meta = encodeTags(tags)
     this.#raiseAbove(this.self.incarnation, done)
     this.#parts.listener.updated(this.self)
@@ -203,6 +206,11 @@ export class Swim {
 
   peers(): readonly Peer[] {
     return this.#roster.byAge()
+  }
+
+  /** The members with one of these names or IDs, and all servers. */
+  find(names: Iterable<string>, ids: Iterable<string | undefined>): readonly Peer[] {
+    return this.#roster.find(names, ids)
   }
 
   /** `joining` means that we requested this state in order to join. */
@@ -315,7 +323,7 @@ export class Swim {
     peer.versions = update.versions ?? peer.versions
     if (changed) {
       peer.meta = update.meta
-      peer.tags = update.tags ?? {}
+      this.#roster.setTags(peer, update.tags ?? {})
     }
     this.#become(peer, 'alive')
     if (!isOldNews) this.#announceAlive(peer, urgency)
