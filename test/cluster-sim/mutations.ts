@@ -237,6 +237,24 @@ export const mutations: Readonly<Record<string, Mutation>> = {
     replace: '',
     effect: 'After an election or a restore, the catalog rejects all changes of an agent.',
   },
+  'session-misses-waiting-node': {
+    file: 'src/api/v1/session.ts',
+    find: 'registry.agentSync.addWaitingNode(session.node)',
+    replace: 'undefined',
+    effect: 'In a storm, a host that has just joined cannot take a lock.',
+  },
+  'ticket-replaces-every-inventory': {
+    file: 'src/agent/local/sync/core/sync-machine.ts',
+    find: 'this.#ticket.isBare(issued.reading)',
+    replace: 'true',
+    effect: 'A host that returns stays failed for 15 s.',
+  },
+  'every-start-is-a-storm': {
+    file: 'src/server/leader/start-rounds.ts',
+    find: 'latest.size === stormHostsMin',
+    replace: 'true',
+    effect: 'A lone host waits for others that never come.',
+  },
   'inventory-spares-own-entries': {
     file: 'src/server/leader/inventory.ts',
     find: '(isOwned || losesUnowned)',
