@@ -135,7 +135,7 @@ export class PoolCore {
     const peers = [...answer.deciding, ...answer.sample]
     // SWIM soon forgets a member that has left. When it returns, it must still learn of that leave, to refute it.
     const names = [...peers, ...request.nodes].map(({ name }) => name)
-    return this.#partialState(true, peers, { partOf: swim.present }, [...new Set(names)])
+    return this.#partialState(true, peers, { partOf: answer.poolSize }, [...new Set(names)])
   }
 
   /**

@@ -6,6 +6,8 @@ import type { Address } from '../../base/net/address.ts'
 import { shortJoinTag, type ShortJoinRules } from '../ports.ts'
 import type { PushPull } from '../wire/frame.ts'
 import { decodeSharedState } from '../wire/serf-messages.ts'
+import type { NodeState } from '../wire/swim-messages.ts'
+import { isAlive } from './remote-states.ts'
 import { isDown, sameAddress, type Peer } from './roster.ts'
 import { smallPoolMax } from './scaling.ts'
 import type { Swim } from './swim.ts'
@@ -19,6 +21,8 @@ export interface ShortAnswer {
   /** The servers, and whoever has a name or an ID that is in the request. No other member can be a reason to refuse the join. */
   readonly deciding: readonly Peer[]
   readonly sample: readonly Peer[]
+  /** The live members after this join. */
+  readonly poolSize: number
 }
 
 export const acceptsPart = ({ userState }: PushPull): boolean =>
@@ -36,8 +40,11 @@ export function shortAnswerTo(
   const ids = new Set(nodes.map((node) => idOf(swim.remote.read(node)?.tags ?? {})))
   ids.delete(undefined)
   const decides = ({ name, tags }: Peer): boolean => isServer(tags) || names.has(name) || ids.has(idOf(tags))
-  const sample = swim.pick(sampleSize, (peer) => !decides(peer))
-  return sample.length === 0 ? undefined : { deciding: swim.find(names, ids), sample }
+  const deciding = swim.find(names, ids)
+  const isNew = (node: NodeState): boolean =>
+    isAlive(node) && !deciding.some((peer) => peer.name === node.name && !isDown(peer))
+  const poolSize = swim.present + nodes.filter(isNew).length
+  return { deciding, sample: swim.pick(sampleSize, (peer) => !decides(peer)), poolSize }
 }
 
 /**

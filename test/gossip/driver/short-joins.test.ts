@@ -66,7 +66,7 @@ async function startServer() {
 async function afterShortJoin() {
   const [server, newcomer] = [await startServer(), await start('new', 2)]
   await newcomer.pool.join([server.host])
-  expect([newcomer.pool.whole.isKnown(), newcomer.pool.size()]).toEqual([false, 601])
+  expect([newcomer.pool.whole.isKnown(), newcomer.pool.size()]).toEqual([false, 602])
   return { server, ...newcomer }
 }
 
