@@ -5,9 +5,8 @@ import { formatAddress, type Address } from '../../base/net/address.ts'
 import type { Stop } from '../../base/stop.ts'
 import type { ShortJoinRules } from '../ports.ts'
 import { formatIp } from '../wire/ip.ts'
-import type { NodeState } from '../wire/swim-messages.ts'
+import { peerStates, type NodeState } from '../wire/swim-messages.ts'
 import type { Context } from './context.ts'
-import { isAlive } from './remote-states.ts'
 import { peersMax, sameAddress, type Peer } from './roster.ts'
 import type { Swim } from './swim.ts'
 
@@ -19,6 +18,9 @@ const roundPauseMs = exponentialBackoff({ min: 2_000, max: 30_000, jitter: 0.5 }
 /** Gossip takes time, so no member's list equals the server's. One that has just restarted, or was cut off, lacks far more. */
 const wholeShare = 0.9
 const causesMax = 64
+
+const isPresent = ({ state }: NodeState): boolean =>
+  peerStates[state] === 'alive' || peerStates[state] === 'suspect'
 
 interface FetchParts {
   readonly context: Context
@@ -68,8 +70,8 @@ export class PoolFetch {
     const { context, swim } = this.#parts
     if (!this.#isRunning) return presentBefore < wholeShare * partOf ? this.#start(partOf) : undefined
     if (partOf > 0) return join ? undefined : this.failed(from, 'it is still fetching the list itself')
-    // The answer may list members that we do not admit.
-    const known = Math.max(swim.present, nodes.filter(isAlive).length)
+    // The server's count includes members that we do not take over: suspects, and those that we refuse.
+    const known = Math.max(swim.present, nodes.filter(isPresent).length)
     if (known >= wholeShare * context.expectedMembers) return this.#finish()
     this.failed(from, 'it knows too few members')
     // Either the pool has shrunk, or this server has just restarted. The next answer tells.

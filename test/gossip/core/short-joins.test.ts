@@ -224,6 +224,12 @@ test('members that the newcomer does not admit do not keep it fetching', () => {
   expect(newcomer.core.hasWholePool).toBe(true)
 })
 
+test('nor do members that are suspected', () => {
+  const { newcomer, old } = afterShortJoin()
+  newcomer.exchange(old.knows(crowd(200).map((node) => ({ ...node, state: 1 }))), false)
+  expect(newcomer.core.hasWholePool).toBe(true)
+})
+
 test('a short answer that arrives after the fetch starts no other, and the server is not sent the pool', () => {
   const { newcomer, s2, old } = afterShortJoin()
   newcomer.exchange(s2, true, () => {
