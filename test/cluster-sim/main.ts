@@ -3,10 +3,11 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { availableParallelism, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
-import { testBusyServers, testNamespace } from '../support/test-namespace.ts'
+import { testBusyServers, testLargePools, testNamespace } from '../support/test-namespace.ts'
 import { busyServers } from './busy-servers.ts'
 import { buildBundles } from './host/bundle.ts'
 import { lastRelease } from './host/world.ts'
+import { largePools } from './large-pools.ts'
 import { mutations } from './mutations.ts'
 import { operations } from './operations/operations.ts'
 import { inNamespace, type Plan } from './plan.ts'
@@ -46,7 +47,8 @@ Both:
 
 With TEST_NAMESPACE=dev in the environment, all agents have that default_namespace.
 With TEST_PEERING=1, the cluster of each seed is peered with another one, and with a namespace.
-With TEST_BUSY_SERVERS=1, servers confirm idle caches as rarely as they do for thousands of hosts.`
+With TEST_BUSY_SERVERS=1, servers confirm idle caches as rarely as they do for thousands of hosts.
+With TEST_LARGE_POOLS=1, agents join as they do in pools of thousands.`
 
 const [text, flag] = [{ type: 'string' }, { type: 'boolean', default: false }] as const
 const options = {
@@ -172,9 +174,14 @@ for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => pr
 
 const needsOldRelease = values.compare || replayed?.settings.oldRelease !== 'none'
 const hasBusyServers = replayed?.settings.hasBusyServers ?? testBusyServers
+const hasLargePools = replayed?.settings.hasLargePools ?? testLargePools
 const bundles = await buildBundles(folder, {
   releases: needsOldRelease ? ['current', lastRelease] : ['current'],
-  edit: [...(hasBusyServers ? [busyServers] : []), ...(edit ? [edit] : [])],
+  edit: [
+    ...(hasBusyServers ? [busyServers] : []),
+    ...(hasLargePools ? largePools : []),
+    ...(edit ? [edit] : []),
+  ],
 })
 try {
   process.exit((await (values.compare ? compare() : replayed ? replay(replayed) : search())) ? 0 : 1)

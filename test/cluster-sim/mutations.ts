@@ -389,4 +389,22 @@ export const mutations: Readonly<Record<string, Mutation>> = {
     replace: `false`,
     effect: 'Under a long interval, consul-template repeats a quarter of its queries at the leader.',
   },
+  'list-rests-on-short-answer': {
+    file: 'src/gossip/driver/whole-pool.ts',
+    find: `if (this.isKnown()) return`,
+    replace: `return`,
+    effect: 'Just after its join, an agent of a large pool lists only a handful of members.',
+  },
+  'fetch-never-asks-server': {
+    file: 'src/gossip/core/pool-fetch.ts',
+    find: `member ?? this.#pickServer()`,
+    replace: `member`,
+    effect: 'A newcomer gets no list of members while those that its server has named are out of reach.',
+  },
+  'newcomer-passes-on-short-answer': {
+    file: 'src/gossip/core/pool-core.ts',
+    find: `this.hasWholePool || acceptsPart(request)`,
+    replace: `true`,
+    effect: 'An older agent that joins through a newcomer takes a handful of members for the pool.',
+  },
 }

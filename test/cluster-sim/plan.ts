@@ -1,6 +1,6 @@
 /** What a seed decides before its run: the settings, a few kinds of operations, and the steps. */
 import { Dice } from '../model/run/dice.ts'
-import { testBusyServers, testNamespace, testPeering } from '../support/test-namespace.ts'
+import { testBusyServers, testLargePools, testNamespace, testPeering } from '../support/test-namespace.ts'
 import { operations, type OperationName, type Parameters } from './operations/operations.ts'
 import { releaseOperations } from './operations/releases.ts'
 import { slowLinkOperations } from './operations/slow-link.ts'
@@ -58,8 +58,15 @@ export function planOf(seed: number, receipts?: number): Plan {
     testNamespace,
   )
   const peered = testPeering ? withPeers(plan) : plan
-  return testBusyServers ? withBusyServers(peered) : peered
+  const busy = testBusyServers ? withBusyServers(peered) : peered
+  return testLargePools ? withLargePools(busy) : busy
 }
+
+/** With only two client agents, a short answer would lack nobody. */
+export const withLargePools = (plan: Plan): Plan => ({
+  ...plan,
+  settings: { ...plan.settings, hasLargePools: true, idleClients: 3 },
+})
 
 /** Each change brings a confirmation, so frequent writes would hide the interval. */
 export const withBusyServers = (plan: Plan): Plan => ({

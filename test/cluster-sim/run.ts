@@ -29,6 +29,7 @@ import { callDuringFailover } from './users/failover.ts'
 import { watchIntervals } from './users/intervals.ts'
 import { Keys } from './users/keys.ts'
 import { handoverMs, Lock } from './users/locks.ts'
+import { judgeMembers, watchMembers } from './users/members.ts'
 import { Peers } from './users/peers.ts'
 import { Programs } from './users/programs.ts'
 import { Receiver } from './users/receiver.ts'
@@ -171,6 +172,8 @@ export class Run {
       this.#onElection(host)
     if (line.includes('cluster formed') && host.datacenter === 'east' && !this.cluster.expectsFounding)
       this.#onSecondCluster(host)
+    if (line.includes('joined the') && this.settings.hasLargePools && this.#startMs > 0)
+      void judgeMembers(this, host)
   }
 
   /**
@@ -244,6 +247,7 @@ export class Run {
     watchConditions(this)
     watchClocks(this)
     if (this.settings.hasBusyServers) watchIntervals(this)
+    if (this.settings.hasLargePools) watchMembers(this)
     this.store.start()
     if (this.settings.isPeered) this.peers.start()
     if (this.#isScored) keepScores(this)

@@ -54,6 +54,8 @@ export interface Settings {
   readonly isPeered: boolean
   /** One host is too many for a server to confirm every second. No seed draws it, and it needs the bundle of `busy-servers.ts`. */
   readonly hasBusyServers: boolean
+  /** Every pool counts as large. No seed draws it, and it needs the bundle of `large-pools.ts`. */
+  readonly hasLargePools: boolean
 }
 
 /** The shrinker moves towards these, and a story names only the others. */
@@ -89,6 +91,7 @@ export const plainSettings: Settings = {
   namespace: undefined,
   isPeered: false,
   hasBusyServers: false,
+  hasLargePools: false,
 }
 
 export function drawSettings(dice: Dice): Settings {

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, test } from 'vitest'
-import { buildBundles } from '../host/bundle.ts'
+import { buildBundles, type Edits } from '../host/bundle.ts'
 import type { SimulatedDisk } from '../host/disk/disk.ts'
 import { Folder } from '../host/disk/folder.ts'
 import { send, until, type Reply } from '../host/sample-cluster.ts'
@@ -191,11 +191,12 @@ export function testProcedures(
   procedures: Readonly<Record<string, Procedure>>,
   seeds: readonly number[],
   releases: readonly Release[],
+  edit: Edits = [],
 ): void {
   const folder = mkdtempSync(join(tmpdir(), 'proconsul-procedures-'))
   let bundles: Bundles
   beforeAll(async () => {
-    bundles = await buildBundles(folder, { releases })
+    bundles = await buildBundles(folder, { releases, edit })
   })
   afterAll(() => rmSync(folder, { recursive: true }))
   test.each(Object.entries(procedures))('%s', async (_, procedure) => {

@@ -42,8 +42,8 @@ export async function shrink(
   for (let size = best.keep.length >> 1; size >= 1; size >>= 1)
     for (let end = best.keep.length; end > 0; end -= size)
       await adopt({ keep: best.keep.toSpliced(Math.max(0, end - size), Math.min(size, end)) })
-  // Busy servers come with the bundle, which stays the same.
+  // Busy servers and large pools come with the bundle, which stays the same.
   for (const name of unusualSettings(settings))
-    if (name !== 'hasBusyServers') await adopt({ plain: [...best.plain, name] })
+    if (name !== 'hasBusyServers' && name !== 'hasLargePools') await adopt({ plain: [...best.plain, name] })
   return best
 }

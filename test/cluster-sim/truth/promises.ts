@@ -38,6 +38,7 @@ export const promises = {
   'true-time': 'Only a wrong clock counts as one. Its server hands over, and ends no timed record early.',
   'next-step': 'After a mistake in a recovery, an agent that refuses to work names the next step.',
   'imports-stay': 'An imported service whose exporter always had instances is never empty.',
+  'all-members': 'An agent that has joined lists all members, or says that it cannot yet.',
   converges: 'After healing, members, voters, nodes, readers and peers agree, and no condition remains.',
 }
 
