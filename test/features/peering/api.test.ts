@@ -1,19 +1,25 @@
 /** The routes that manage peerings: their refusals, rights and limits. */
 import { once } from 'node:events'
 import { createServer, type AddressInfo } from 'node:net'
-import { afterAll, describe, expect, test } from 'vitest'
+import { afterAll, describe, expect, onTestFinished, test } from 'vitest'
 import { createRegistryApi } from '../../../src/api/registry-api.ts'
 import { bindFeatureRoutes } from '../../../src/api/routing/route.ts'
 import * as handlers from '../../../src/features/peering/api/handlers.ts'
 import { refusingOlderAgents } from '../../../src/features/peering/api/older-agents.ts'
 import { decodeToken } from '../../../src/features/peering/core/token.ts'
+import { Channel } from '../../../src/features/peering/protocol/channel.ts'
+import { encode } from '../../../src/features/peering/protocol/messages.ts'
+import { success } from '../../../src/features/peering/protocol/peer-error.ts'
 import { peeringRoutes } from '../../../src/features/peering/routes.ts'
+import { acceptCall } from '../../../src/features/peering/transport/grpc.ts'
+import type { IncomingCall } from '../../../src/features/peering/transport/transport.ts'
 import { omissionsHeader, socketHeader } from '../../../src/ports/route.ts'
 import { aNode, aService } from '../../state/builders.ts'
 import { tokens } from '../../support/access-control.ts'
 import { apiConfig } from '../../support/api-config.ts'
 import { ask } from '../../support/api-world.ts'
 import { classified, routes } from '../../support/routes.ts'
+import { identityFor } from './identity.ts'
 import { imported } from './reads/imports.ts'
 import { Leader } from './world.ts'
 
@@ -94,6 +100,26 @@ test('a token for an existing peering keeps its certificate, replaces its secret
   for (const secret of [second.secret, tokenHash, privateKey.slice(30, 60)])
     expect(text).not.toContain(secret)
 })
+
+/** The token of a peer on loopback, which runs `meanwhile` and then gives any caller the secret `new`. */
+async function tokenOfPeer(meanwhile: () => void): Promise<string> {
+  const identity = identityFor('far.test')
+  const serve = (call: IncomingCall): void => {
+    meanwhile()
+    new Channel(call).send(encode('SecretReply', { streamSecret: 'new' }))
+    call.close(success)
+  }
+  const server = createServer({ pauseOnConnect: true }, (socket) =>
+    acceptCall(
+      socket.on('error', () => {}),
+      { identityOf: () => identity, serve },
+    ),
+  )
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  onTestFinished(() => void server.close())
+  const ManualServerAddresses = [`127.0.0.1:${(server.address() as AddressInfo).port}`]
+  return altered({ CA: [identity.certificate], ServerName: 'far.test', ManualServerAddresses })
+}
 
 const establish = (PeeringToken: string, PeerName = 'new') =>
   ['POST /v1/peering/establish', { PeerName, PeeringToken }] as const
@@ -266,5 +292,16 @@ describe('rights', () => {
     const { leader, send } = world({ rules: manage })
     leader.accept('east', { privateKey: '', state: 'FAILING', exports: ['sent'] })
     expect((await send(...establish(foreignToken, 'east'))).status).toBe(403)
+  })
+
+  test.each([
+    [{}, 200, 'new'],
+    [{ exports: ['sent'] }, 403, 'old'],
+    [{ sharedNames: ['shared'] }, 403, 'old'],
+  ])('if a peering gets %j during its exchange, establish ends with %i', async (patch, status, secret) => {
+    const { leader, send } = world({ rules: manage })
+    leader.accept('east', { privateKey: '', streamSecret: 'old', state: 'FAILING' })
+    const reply = await send(...establish(await tokenOfPeer(() => leader.update(patch)), 'east'))
+    expect([reply.status, leader.peering().streamSecret]).toEqual([status, secret])
   })
 })

@@ -159,7 +159,7 @@ test('an imported node does not borrow the coordinate of a local node with its n
   expect(await ids('health/service/web?peer=east&near=n2')).toEqual(['web-1', 'web-2'])
 })
 
-test('threads may keep the answers of a known peer only', async () => {
+test('threads may keep the answers of a known peer only, in any letter case', async () => {
   const { api } = await world()
   const leased = async (peer: string) => {
     const calls: string[] = []
@@ -167,7 +167,8 @@ test('threads may keep the answers of a known peer only', async () => {
     await api({ ...apiRequest('GET', `/v1/health/service/web?peer=${peer}`), lease })
     return calls
   }
-  expect([await leased('east'), await leased('none')]).toEqual([['cover'], ['cover', 'end']])
+  for (const known of ['east', 'East']) expect(await leased(known)).toEqual(['cover'])
+  expect(await leased('none')).toEqual(['cover', 'end'])
 })
 
 test('every other route refuses ?peer before its handler runs, unless it concerns this agent or the whole cluster', async () => {
