@@ -154,6 +154,15 @@ test('a secret that the peer quotes is hidden', async () => {
   expect(link.lastError).toMatch(/^a:1: the peer says: \(hidden\) is not \(hidden\); the secret is used/)
 })
 
+test('a quoted secret is hidden although the text is cut inside it', async () => {
+  const { leader, link, far } = await dialing({ addresses: ['a:1'] }, { 'a:1': 'accepts' })
+  await far().send(list())
+  await far().hangUp({ code: 7, text: `${'x'.repeat(191)}the-secret and more` })
+  const shown = expect.stringMatching(/the peer says: x{191}\(hidden\) (;|$)/)
+  const causes = leader.story().flatMap(([, , { cause }]) => cause ?? [])
+  expect([link.lastError, ...causes]).toEqual([shown, shown, shown])
+})
+
 test('it dials only after a read barrier, and tries again if that fails', async () => {
   const leader = new Leader(withoutDialing)
   const barrier = Promise.withResolvers<void>()

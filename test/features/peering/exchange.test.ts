@@ -73,6 +73,11 @@ test('a refusal is final, and hides the secret that it quotes', async () => {
   expect([outcome, tried]).toMatchObject([{ code: 'access.refused', message }, ['a:1']])
 })
 
+test('the secret of the token is hidden although the refusal is cut inside it', async () => {
+  const { outcome } = await exchange(['a:1'], () => ({ code: 7, text: `${'x'.repeat(192)}the-token` }))
+  expect(outcome).toMatchObject({ message: expect.stringContaining('x(hidden);') })
+})
+
 test('it waits out an election at the peer', async () => {
   const { outcome, tried } = await exchange(['a:1'], (_, atMs) =>
     atMs > 3_000 ? 'new' : { code: 9, text: '' },

@@ -20,10 +20,13 @@ export type Cause = (typeof causes)[number]
 export class PeerError extends Error {
   override readonly name = 'PeerError'
   readonly kind: Cause
+  /** What the peer has sent, of which the message has only an excerpt. */
+  readonly status: CallStatus | undefined
 
-  constructor(kind: Cause, message: string) {
+  constructor(kind: Cause, message: string, status?: CallStatus) {
     super(message)
     this.kind = kind
+    this.status = status
   }
 }
 
@@ -32,8 +35,10 @@ export const asPeerError = (error: unknown): PeerError =>
 
 /** A peer may quote the request in its error, which we show to everybody who may read the peering. */
 export function withoutSecret(error: unknown, secret: string): PeerError {
-  const { kind, message } = asPeerError(error)
-  return new PeerError(kind, message.replaceAll(secret, '(hidden)'))
+  const hide = (text: string): string => text.replaceAll(secret, '(hidden)')
+  const { kind, message, status } = asPeerError(error)
+  // The excerpt may end inside the secret, so it is taken again.
+  return new PeerError(kind, status ? errorOf({ ...status, text: hide(status.text) }).message : hide(message))
 }
 
 /** The status with which the acceptor ends a gRPC call. */
@@ -63,8 +68,10 @@ const kindsByCode: Readonly<Record<number, Cause>> = {
   [codes.protocol]: 'protocol',
 }
 
-export function errorOf({ code, text }: CallStatus): PeerError {
-  return new PeerError(kindsByCode[code] ?? 'ended', `the peer says: ${excerpt(text) || `status ${code}`}`)
+export function errorOf(status: CallStatus): PeerError {
+  const { code, text } = status
+  const message = `the peer says: ${excerpt(text) || `status ${code}`}`
+  return new PeerError(kindsByCode[code] ?? 'ended', message, status)
 }
 
 /** Consul's own hint names its RPC port, which no peer can dial, so ours is a part of the text. */
