@@ -39,7 +39,7 @@ interface ReconcilerParts {
     readonly foreignChanges: Listeners<[node: string]>
     readonly agentSync: Pick<
       SyncTickets,
-      'inventories' | 'issued' | 'firstSyncOf' | 'voidTicket' | 'noteNodeId'
+      'inventories' | 'issued' | 'addedEarly' | 'firstSyncOf' | 'voidTicket' | 'noteNodeId'
     >
     readonly startRounds?: Pick<StartRounds, 'enter'>
   }
@@ -114,6 +114,11 @@ export class CatalogReconciler implements Job {
       unwatch,
       this.#parts.registry.agentSync.inventories.add((node) => this.#returning.confirm(node)),
       this.#parts.registry.agentSync.issued.add((node) => this.#starting.endWait(node)),
+      // The member's turn will find nothing to write, and so ask for no sync.
+      this.#parts.registry.agentSync.addedEarly.add((node) => {
+        const member = this.#members.get(node)
+        if (member) this.#starting.expectSync(member)
+      }),
       () => this.#starting.stop(),
       () => this.#syncRequests.stop(),
       () => this.#returning.stop(),
@@ -233,7 +238,10 @@ export class CatalogReconciler implements Job {
       const status = member?.status ?? (gone ? 'reaped' : 'absent')
       log.info('updated a member in the catalog', { member: name, status })
       if (member && returnState !== 'confirmed') {
-        if (isNewProcess) this.#starting.expectSync(member)
+        // A new address or ID is written with the metadata that was stored. If the agent's own write was just
+        // ahead in the log, that is undone, and only another sync repairs it.
+        const mayHaveUndone = command.type === 'register' && !command.skipNodeUpdate
+        if (isNewProcess && !mayHaveUndone) this.#starting.expectSync(member)
         else this.#requestSync(member)
       }
       if (twin) this.#displaced.add(twin.name)

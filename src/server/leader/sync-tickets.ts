@@ -27,7 +27,7 @@ import type { RaftServer } from '../../raft/index.ts'
 import { isAgentsNode, type AgentIdentity } from '../../state/catalog/agent-nodes.ts'
 import type { NodeRecord } from '../../state/index.ts'
 import { foldCase } from '../../state/topics.ts'
-import { asClientAgent, catalogCommand, quotaAsRefusal } from './catalog-member.ts'
+import { asClientAgent, catalogCommand, quotaAsRefusal, serfHealth } from './catalog-member.ts'
 import { inventoryCommands, standingOf } from './inventory.ts'
 import type { StartRounds } from './start-rounds.ts'
 
@@ -68,6 +68,8 @@ export class SyncTickets implements AgentSync {
   readonly inventories = new Listeners<[node: string]>()
   /** Notified when an agent has fetched a ticket. */
   readonly issued = new Listeners<[node: string]>()
+  /** Notified when `addWaitingNode` has added a node. */
+  readonly addedEarly = new Listeners<[node: string]>()
   readonly #parts: TicketParts
   readonly #holdMs: number
   readonly #holders = new BoundedMap<string, Holder>({ countMax })
@@ -138,10 +140,13 @@ export class SyncTickets implements AgentSync {
   }
 
   addWaitingNode(node: string): Promise<void> | undefined {
-    const { startRounds, isOutsideDefault, registry } = this.#parts
-    const isHeldBack =
-      !isOutsideDefault && startRounds?.isWaiting(node) && !registry.state.catalog.nodeRecord(node)
-    return isHeldBack ? this.#addNode(node) : undefined
+    const { startRounds, isOutsideDefault, registry, member } = this.#parts
+    if (isOutsideDefault || !startRounds?.isWaiting(node)) return undefined
+    const { catalog } = registry.state
+    const stored = catalog.nodeRecord(node)
+    // An agent of 0.10.0 adds its node without waiting, but a session also needs the leader's check.
+    const isHeldBack = !stored || (stored.id === member(node)?.tags['id'] && !catalog.check(node, serfHealth))
+    return isHeldBack ? this.#addNode(node).then(() => this.addedEarly.notify(node)) : undefined
   }
 
   requireTicket(node: string, ticket: string): void {

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { processTag, processTagOf } from '../../../src/agent/membership/sync-requests.ts'
 import type { PoolMember } from '../../../src/gossip/index.ts'
 import { settle } from '../../support/settle.ts'
-import { SyncWorld } from './sync-world.ts'
+import { node, SyncWorld } from './sync-world.ts'
 
 type Step = (world: SyncWorld) => unknown
 
@@ -130,4 +130,40 @@ test('a failure does not wait for a storm, and a lone node is added at once', as
   storm(world)
   await fails(world)
   expect(world.log.store.catalog.check('a', 'serfHealth')?.status).toBe('critical')
+})
+
+test.each<[string, Step]>([
+  ['fetches no ticket', () => {}],
+  ['is of 0.10.0', olderAgentsTicket],
+])('an agent that %s is asked to sync, although a session has added its node', async (_, step) => {
+  const world = await after('left')
+  storm(world)
+  await joins(world)
+  await step(world)
+  await world.tickets.addWaitingNode('a')
+  for (const ms of [250, 750, 100]) await world.wait(ms)
+  expect(isAsked(world)).toBe(true)
+})
+
+test('a host that has moved is asked to sync, since the leader may have written back its old metadata', async () => {
+  const world = new SyncWorld('critical')
+  world.mayWriteNode = true
+  // Without instances, its return waits for no inventory.
+  for (const serviceId of ['db', 'web', 'foreign'])
+    world.log.write({ type: 'deregister', node: 'a', serviceId, checkId: '' })
+  await world.hear('failed', { ...world.member, status: 'failed' })
+  await firstTicket(world)
+  await world.hear('join', { ...restarted(world), host: 'other-host' })
+  await world.wait(100)
+  expect(world.commands).toMatchObject([{ node: { address: 'other-host' }, skipNodeUpdate: false }])
+  expect(isAsked(world)).toBe(true)
+})
+
+test('a session gets the health of a waiting node that its agent of 0.10.0 has added already', async () => {
+  const world = await after('left')
+  storm(world)
+  await joins(world)
+  world.log.register({ node, service: undefined, checks: [] })
+  await world.tickets.addWaitingNode('a')
+  expect(world.log.store.catalog.check('a', 'serfHealth')?.status).toBe('passing')
 })
