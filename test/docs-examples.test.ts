@@ -12,6 +12,7 @@ import { unlimited } from '../src/base/budget.ts'
 import { parseHcl } from '../src/base/syntax/hcl.ts'
 import { flagsIn } from '../src/cli/backup/config-file.ts'
 import { loadConfig } from '../src/config/load.ts'
+import { importFields } from '../src/cli/commands/peering/list-imports.ts'
 import { readServiceBody, serviceRegistration } from '../src/consul-json/agent-service-body.ts'
 import { checkDefinition, readCheckBody } from '../src/consul-json/check-body.ts'
 import { compileSelector, jwtFields, kubernetesFields } from '../src/features/acl/login/selector.ts'
@@ -77,6 +78,7 @@ const lists = [
   timelineFields,
   trafficChangeFields,
   consumerFields,
+  importFields,
 ]
 
 function checkFilter({ text, context, place }: Snippet): void {

@@ -2039,9 +2039,10 @@ export interface Endpoints {
       cached?: true
       consistent?: true
       leader?: true
+      ns?: string
     }
     body: undefined
-    /** What the `exported-services` entry selects. */
+    /** What the `exported-services` entry and the peerings' `Exports` select, with `*` resolved. */
     response: Array<{
       /** The service's name. */
       Service: string
@@ -2067,8 +2068,13 @@ export interface Endpoints {
       ns?: string
     }
     body: undefined
-    /** Always empty. */
-    response: Array<Record<string, unknown>>
+    /** The services with imported instances, once for each peer. */
+    response: Array<{
+      /** The service's name. */
+      Service: string
+      /** The peer that exports it. */
+      SourcePeer: string
+    }>
   }
   /** Create the first token */
   'PUT /v1/acl/bootstrap': {

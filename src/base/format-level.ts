@@ -4,7 +4,7 @@
  * message layout increases `newestLevel`, at most once. See "Format levels" in src/state/DESIGN.md.
  */
 export const firstLevel = 1
-export const newestLevel = 9
+export const newestLevel = 10
 
 /**
  * Every behaviour that depends on the format level of the cluster, with the level that enables it. Code looks up a gate by its name. The
@@ -115,4 +115,8 @@ export const gates = {
   namespaceAlerts: 9,
   /** Peerings and their imports, and peers in prepared queries. */
   peering: 9,
+
+  // Level 10
+  /** A datacenter records that the entry `exported-services` is its own, which then also applies in a secondary. */
+  ownExports: 10,
 } as const

@@ -101,7 +101,7 @@ describe('defaults', () => {
         autoReload: false,
         sessionTtlMinMs: 10_000,
         raftMultiplier: 1,
-        formatLevel: 9,
+        formatLevel: 10,
         receiptsMax: 262_144,
         holdMs: 7_000,
         autopilot: {
@@ -353,7 +353,7 @@ describe('problems', () => {
     [`${client} -bind=bogus`, ['bind_addr: invalid ip address: bogus']],
     [`${client} -bind=unix:///x`, ['bind_addr cannot be a unix socket']],
     [`${client} -advertise=0.0.0.0`, ['Advertise address cannot be 0.0.0.0, :: or [::]']],
-    [`${client} -format-level=10`, ['format_level cannot be 10. Must be between 1 and 9']],
+    [`${client} -format-level=11`, ['format_level cannot be 11. Must be between 1 and 10']],
     [`${client} -raft-multiplier=11`, ['performance.raft_multiplier cannot be 11. Must be between 1 and 10']],
     [`${client} -http-port=65536`, ['ports.http cannot be 65536. Must be between -1 and 65535']],
     [`${client} -bind=127.0.0.1 -http-port=8300`, ['HTTP address 127.0.0.1:8300 already configured for RPC']],

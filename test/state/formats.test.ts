@@ -64,6 +64,7 @@ const commands: Readonly<Record<Command['type'], readonly [byte: number, level: 
   'change-peering': [200, 9],
   'change-imports': [201, 9],
   'sweep-imports': [202, 9],
+  'change claim of exports': [203, 10],
 }
 
 test.each(Object.entries(commands))(
@@ -132,6 +133,7 @@ test('the numbers of snapshot record kinds never change', () => {
     ['namespace', 195, 8],
     ['peering', 200, 9],
     ['imported instance', 201, 9],
+    ['claim of exports', 203, 10],
   ])
 })
 

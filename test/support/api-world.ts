@@ -27,6 +27,7 @@ import { Vaults } from '../../src/features/mesh/ca/vaults.ts'
 import { chainHandlers } from '../../src/features/mesh/chain/server.ts'
 import { intentionHandlers } from '../../src/features/mesh/intentions/server.ts'
 import { entryHandlers } from '../../src/features/mesh/config-api/server.ts'
+import { exportHandlers } from '../../src/features/peering/server.ts'
 import { meshGatewayHandlers } from '../../src/features/mesh/mesh-gateways/server.ts'
 import { notificationHandlers } from '../../src/features/notifications/server.ts'
 import { webUiHandlers } from '../../src/features/web-ui/server.ts'
@@ -99,7 +100,7 @@ function consumersWithoutPool(clock: ManualClock): Handlers<RegistryContext> {
 /** The routes check permissions, and then answer as a server with `peering.enabled = false` does. */
 const peeringWithoutLinks: Handlers<RegistryContext> = (core) => {
   const hub = { isEnabled: false, count: () => 0 } as unknown as Hub
-  const peerings = new PeeringStore({ registry: core.registry, usesExportsEntry: true })
+  const peerings = new PeeringStore({ registry: core.registry, place: 'primary' })
   const [links, diagnosis] = [{ linkOf: () => undefined }, { causeOf: () => undefined }]
   return bindFeatureRoutes(peeringRoutes, peeringHandlers, { ...core, peerings, links, diagnosis, hub })
 }
@@ -161,6 +162,7 @@ export function registryWorld(
       meshCatalogHandlers,
       meshGatewayHandlers,
       entryHandlers(),
+      exportHandlers('dc1'),
       consumersWithoutPool(clock),
       ...(acl ? [aclHandlers(acl)] : []),
     ],

@@ -131,26 +131,31 @@ export const peerings: Topic = {
       examples: [{ target: '/v1/peering/west' }],
     }),
     operation('listExportedServices', 'GET /v1/exported-services', 'List exported services', {
-      details: "It omits the peerings' own `Exports`. A peering's `ExportedServices` has both.",
       read,
-      needs: '`mesh:read`',
+      needs:
+        "`mesh:read` if the entry exports anything. The peerings' `Exports` are listed as in a peering, with `peering:read`",
       returns: list(
         object({
           Service: "The service's name.",
           Consumers: object({ 'Peers?': texts('Their names.') }, 'The peers that it is exported to.'),
         }),
-        'What the `exported-services` entry selects.',
+        "What the `exported-services` entry and the peerings' `Exports` select, with `*` resolved.",
       ),
       headers: {
         'X-Proconsul-Primary-Datacenter':
-          'Only in a secondary datacenter, where the entry exports nothing: the datacenter that it covers.',
+          'Only in a secondary datacenter, where nothing can be added to the entry: the primary datacenter.',
+        'X-Proconsul-Own-Exports':
+          '`true` in a secondary datacenter whose entry still applies, from its time as a primary.',
       },
     }),
     operation('listImportedServices', 'GET /v1/imported-services', 'List imported services', {
       read,
-      needs: 'none',
-      returns: list(freeForm(), 'Always empty.'),
-      replies: { 400: 'A peering exists. Use `/v1/catalog/services?peer=NAME`.' },
+      needs:
+        '`peering:read` or `mesh:read`, if the namespace has a peering. Without write access to one of them, it lists only the services with `service:read`',
+      returns: list(
+        object({ Service: "The service's name.", SourcePeer: 'The peer that exports it.' }),
+        'The services with imported instances, once for each peer.',
+      ),
     }),
   ],
 }

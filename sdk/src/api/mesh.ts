@@ -1,5 +1,5 @@
 /** The service mesh, its config entries, and peerings. */
-import type { CertificateRoots, MeshRecord } from '../records/cluster.ts'
+import type { CertificateRoots } from '../records/cluster.ts'
 import type {
   CaConfiguration,
   ChainOverrides,
@@ -13,6 +13,7 @@ import type {
 import type {
   EstablishPeeringRequest,
   ExportedService,
+  ImportedService,
   Peering,
   PeeringLists,
   PeeringTokenRequest,
@@ -242,13 +243,13 @@ export class Peerings extends Endpoints {
     return this.write('POST', path`/v1/peering/establish`, { options, body: peering })
   }
 
-  /** What the entry `exported-services` selects. */
+  /** What the entry `exported-services` and the peerings' `Exports` select. */
   exportedServices(options?: ReadOptions): Read<readonly ExportedService[]> {
     return this.read(path`/v1/exported-services`, options)
   }
 
-  /** Fails while a peering exists. Its `StreamStatus.ImportedServices` has the names. */
-  importedServices(options?: ReadOptions): Read<readonly MeshRecord[]> {
+  /** The services with imported instances, once for each peer. */
+  importedServices(options?: ReadOptions): Read<readonly ImportedService[]> {
     return this.read(path`/v1/imported-services`, options)
   }
 }

@@ -55,3 +55,8 @@ export interface ExportedService extends MeshRecord {
   readonly Service: string
   readonly Consumers: { readonly Peers?: readonly string[] }
 }
+
+export interface ImportedService extends MeshRecord {
+  readonly Service: string
+  readonly SourcePeer: string
+}

@@ -1,7 +1,8 @@
 import { peeringRead, peeringWrite } from '../../api/routing/permissions.ts'
 import { featureRoutes, sharing, type FeatureRoute } from '../../api/routing/route.ts'
 import type { AnsweredBy, ClassifiedRequest } from '../../ports/route.ts'
-import type { PeeringContext } from './api/context.ts'
+import type { ExportsContext, PeeringContext } from './api/context.ts'
+import type * as exported from './api/exported.ts'
 import type * as handlers from './api/handlers.ts'
 
 const { get, put, post, del } = featureRoutes<typeof handlers, PeeringContext>()
@@ -25,3 +26,11 @@ export const peeringRoutes: readonly FeatureRoute<typeof handlers, PeeringContex
     post('/v1/peering/establish', (api) => api.establish, { retry: 'never' }),
   ],
 )
+
+/** Agents of all releases have this route, so it does not refuse older ones. */
+export const exportRoutes: readonly FeatureRoute<typeof exported, ExportsContext>[] = [
+  featureRoutes<typeof exported, ExportsContext>().get('/v1/exported-services', (api) => api.listExported, {
+    namespaces: 'each',
+    permission: 'by-record',
+  }),
+]

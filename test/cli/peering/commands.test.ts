@@ -19,6 +19,7 @@ async function run(
 const east = (more: object = {}, stream: object = {}): Answers => ({
   'GET /v1/peering/east': [200, aPeering('east', more, stream)],
 })
+const ownEntry = { 'X-Proconsul-Primary-Datacenter': 'main', 'X-Proconsul-Own-Exports': 'true' }
 const member = (Name: string, Tags: object, Status = 1) => ({ Name, Status, Tags })
 const entryPath = 'GET /v1/config/exported-services/default'
 const exported = (Service: string, ...Peers: string[]) => ({ Service, Consumers: { Peers } })
@@ -146,7 +147,9 @@ test("in the primary's default, an export extends the entry and keeps the rest o
 
 test.each([
   ['a secondary datacenter', 200, { 'X-Proconsul-Primary-Datacenter': 'main' }],
-  ["the agent's default_namespace", 400, { 'X-Proconsul-Namespace': 'dev' }],
+  ['a secondary with its own entry', 200, ownEntry],
+  ["the agent's default_namespace", 200, { 'X-Proconsul-Namespace': 'dev' }],
+  ['the default_namespace of an agent of 0.10.0', 400, { 'X-Proconsul-Namespace': 'dev' }],
 ])("in %s, an export goes into the peering's own list", async (_, status, headers) => {
   const answers: Answers = {
     ...east({ Exports: ['web'] }),
@@ -172,6 +175,32 @@ test('unexport removes the name from the entry and from the list, in any letter 
     expect.stringContaining(`"Services":${JSON.stringify([listed('web', 'east')])}`),
     'PUT /v1/peering/east?cas=7 {"Exports":["web"]}',
   ])
+})
+
+test.each([
+  [ownEntry, 1],
+  [{ 'X-Proconsul-Primary-Datacenter': 'main' }, 0],
+])('in a secondary, unexport edits only an entry that applies there: %j', async (headers, count) => {
+  const answers: Answers = {
+    ...east(),
+    'GET /v1/exported-services': [200, []],
+    [entryPath]: [200, { Services: [listed('db', 'east')], ModifyIndex: 5 }],
+    'PUT /v1/config?cas=5': [200, 'true'],
+  }
+  const { code, writes } = await run('services unexport -name=db -consumer-peers=east', answers, headers)
+  expect([code, writes.length]).toEqual([0, count])
+})
+
+test('the imported services are listed with their peers, and can be filtered', async () => {
+  const rows = [
+    { Service: 'db', SourcePeer: 'east' },
+    { Service: 'web', SourcePeer: 'west' },
+  ]
+  const output = async (flags: string): Promise<string> =>
+    (await run(`services imported-services${flags}`, { 'GET /v1/imported-services': [200, rows] })).stdout
+  expect(await output('')).toBe('Service  Source Peer\ndb       east\nweb      west\n')
+  expect(JSON.parse(await output(' -format=json -filter=SourcePeer==west'))).toEqual([rows[1]])
+  expect(await output(' -filter=Service==none')).toBe('No imported services found\n')
 })
 
 test('unexport fails while * still exports the service', async () => {

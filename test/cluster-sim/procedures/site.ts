@@ -77,7 +77,7 @@ export class Agent {
     return this
   }
 
-  ask(method: string, path: string, body?: string): Promise<Reply> {
+  ask(method: string, path: string, body?: string | Buffer): Promise<Reply> {
     const host = this.machine.address
     return send(
       {

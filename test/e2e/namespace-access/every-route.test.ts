@@ -204,7 +204,8 @@ test('the reads show the records to a token for prod', async () => {
     '/v1/internal/consumers/ 200',
     '/v1/peerings 403',
     '/v1/peering/ 403',
-    '/v1/imported-services 400',
+    '/v1/imported-services 403',
+    '/v1/exported-services 200',
   ])
 })
 
@@ -212,7 +213,7 @@ test('with the shared right for peerings too, the token for prod sees the servic
   const token = await cluster.tokenWith(
     `peering = "read" namespace "prod" {\n${builtInPolicies[0]?.rules}\n}`,
   )
-  for (const path of ['peerings', 'peering/web'])
+  for (const path of ['peerings', 'peering/web', 'exported-services', 'imported-services'])
     expect(await must(client, `GET /ns/prod/v1/${path}`, undefined, token)).toContain(mark)
 })
 

@@ -53,6 +53,7 @@ test('two clusters peer, export in both directions, share a name, and part', asy
   expect(await output(west, 'services exported-services')).toMatch(/\nmail +east\n$/)
   await prints(west, 'catalog services -peer=east', /^db\n$/)
   await prints(east, 'peering list', /\nwest +ACTIVE +1 +1\n/)
+  await prints(west, 'services imported-services', /\ndb +east\n$/)
 
   await output(east, 'peering use -name=west -service=Mail')
   await eventually('mail resolves', async () => (await client.findService('mail')).length === 1)

@@ -149,7 +149,6 @@ test.each<readonly [string, object, number, string]>([
   ['PUT /v1/peering/east', { SharedNames: ['LOCAL'] }, 400, 'has local instances'],
   ['PUT /v1/peering/east', { SharedNames: ['Taken'] }, 400, 'shared name of the peer dialed'],
   ['GET /v1/peering/none', {}, 404, 'not found'],
-  ['GET /v1/imported-services', {}, 400, 'catalog/services?peer'],
 ])('%s with case %# is refused, and stores nothing', async (line, body, status, text) => {
   const { leader, send, register } = world()
   leader.accept().accept('dialed', {

@@ -75,6 +75,8 @@ export class Leader {
     registry.nowMs = () => 1_000_000 + clock.nowMs()
     registry.newId = randomUUID
     registry.apply({ type: 'raise-format-level', level: gates.peering })
+    // As the leader of a primary datacenter does with its first peering.
+    registry.apply({ type: 'set-metadata', key: 'entries-origin 1', value: 'own' })
     const usageOf = () => ({ state: registry.state, usedBytes: this.usedBytes, limitBytes: this.quotaBytes })
     const metrics = { ...silentMetrics, labelledGauge: this.gauges.set.bind(this.gauges) }
     this.ports = {

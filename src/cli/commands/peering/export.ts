@@ -3,7 +3,7 @@ import { clusterFlags } from '../../agent-api.ts'
 import { CliError } from '../../cli-error.ts'
 import { agentCommand, type Call } from '../../command.ts'
 import { inNamespace } from '../../namespaces.ts'
-import { addToEntry, exportedByEntry, removeFromEntry } from './exports-entry.ts'
+import { addToEntry, entryInEffect, removeFromEntry } from './exports-entry.ts'
 import { commaSeparated, required } from './flags.ts'
 import { addToList, findPeering, hasName, readPeering, removeFromList } from './requests.ts'
 
@@ -38,7 +38,7 @@ export const exportService = agentCommand({
   async run(call) {
     const { api, cli } = call
     const { service, peers } = subjectOf(call)
-    if (await exportedByEntry(api)) await addToEntry(api, service, peers)
+    if ((await entryInEffect(api))?.acceptsAdditions) await addToEntry(api, service, peers)
     else {
       // A mistyped second peer must not leave the service exported to the first.
       for (const peer of peers) await readPeering(api, peer)
@@ -59,8 +59,7 @@ export const unexportService = agentCommand({
   async run(call) {
     const { api, cli } = call
     const { service, peers } = subjectOf(call)
-    let hasChanged =
-      (await exportedByEntry(api)) !== undefined && (await removeFromEntry(api, service, peers))
+    let hasChanged = (await entryInEffect(api)) !== undefined && (await removeFromEntry(api, service, peers))
     const stillGetting: string[] = []
     for (const peer of peers) {
       if (!(await findPeering(api, peer))) continue

@@ -1,15 +1,13 @@
 /** `peering exported-services` and `services exported-services`. */
 import type { ExportedService, Peering } from '../../../../sdk/src/index.ts'
 import type { Fields } from '../../../api/filter/fields.ts'
-import { filterFrom, type Filter } from '../../../api/filter/filter.ts'
-import { RegistryError } from '../../../base/failure.ts'
 import { compareKeys } from '../../../base/order.ts'
 import { clusterFlags } from '../../agent-api.ts'
 import { CliError } from '../../cli-error.ts'
 import { columns } from '../../columns.ts'
 import { agentCommand, type Call } from '../../command.ts'
-import { exportedByEntry } from './exports-entry.ts'
-import { formatFlag, peerFlag, required, wantsJson } from './flags.ts'
+import { entryInEffect } from './exports-entry.ts'
+import { compileFilter, formatFlag, peerFlag, required, wantsJson } from './flags.ts'
 import { listPeerings, readPeering } from './requests.ts'
 
 export const exportedToOne = agentCommand({
@@ -47,7 +45,7 @@ export const exportedToAll = agentCommand({
   async run(call) {
     const { flags, cli } = call
     const isJson = wantsJson(flags)
-    const filter = compile(flags.filter)
+    const filter = compileFilter(flags.filter, fields)
     const all = (await allExports(call)).filter((each) => filter.keep(each))
     if (isJson) return cli.print(`${JSON.stringify(all, undefined, 4)}\n`)
     if (all.length === 0) return cli.print('No exported services found\n')
@@ -61,17 +59,9 @@ const fields: Fields = {
   Consumers: { kind: 'object', fields: { Peers: { kind: 'texts' } } },
 }
 
-function compile(expression: string | undefined): Filter {
-  try {
-    return filterFrom(expression, fields)
-  } catch (error) {
-    throw error instanceof RegistryError ? new CliError(error.message) : error
-  }
-}
-
-/** The entry also names peers that do not exist yet, and only the peerings know their own lists. */
+/** The entry also names peers that do not exist yet, and servers of 0.10.0 show the peerings' own lists only there. */
 async function allExports({ api, cli }: Pick<Call<{}>, 'api' | 'cli'>): Promise<ExportedService[]> {
-  const byEntry = await exportedByEntry(api)
+  const byEntry = (await entryInEffect(api))?.exported
   const peerings = await listPeerings(api, cli).catch((error: unknown): readonly Peering[] => {
     // Consul's command needs only mesh:read.
     if (!byEntry || !(error instanceof CliError) || error.errorCode !== 'access.denied') throw error

@@ -1,5 +1,10 @@
 /** Reads and changes the peerings of one namespace. */
-import type { EstablishPeeringRequest, Peering, PeeringTokenRequest } from '../../../../sdk/src/index.ts'
+import type {
+  EstablishPeeringRequest,
+  ImportedService,
+  Peering,
+  PeeringTokenRequest,
+} from '../../../../sdk/src/index.ts'
 import type { AgentApi } from '../../agent-api.ts'
 import { CliError } from '../../cli-error.ts'
 import type { CliEnvironment } from '../../environment.ts'
@@ -11,10 +16,18 @@ const peeringPath = (name: string): string => `/v1/peering/${encodeURIComponent(
 const partialWarning = 'Warning: this omits the services that the token may not read.'
 
 /** Commands that print services pass `cli`, which is warned if some are left out. */
-export async function listPeerings(api: AgentApi, cli?: CliEnvironment): Promise<readonly Peering[]> {
-  const response = await api.send('GET', '/v1/peerings')
+async function readRows<Row>(api: AgentApi, path: string, cli?: CliEnvironment): Promise<readonly Row[]> {
+  const response = await api.send('GET', path)
   if (isMarkedFiltered(response)) cli?.printError(partialWarning)
   return api.read(response.body)
+}
+
+export function listPeerings(api: AgentApi, cli?: CliEnvironment): Promise<readonly Peering[]> {
+  return readRows(api, '/v1/peerings', cli)
+}
+
+export function listImports(api: AgentApi, cli: CliEnvironment): Promise<readonly ImportedService[]> {
+  return readRows(api, '/v1/imported-services', cli)
 }
 
 export async function findPeering(

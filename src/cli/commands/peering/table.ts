@@ -14,6 +14,10 @@ export const sharingCommands: Readonly<Record<string, Entry>> = {
     purpose: 'List the exported services and their peers',
     load: async () => (await import('./list-exports.ts')).exportedToAll,
   },
+  'services imported-services': {
+    purpose: 'List the imported services and their peers',
+    load: async () => (await import('./list-imports.ts')).importedFromAll,
+  },
   'services share': {
     purpose: 'Make a service resolve in another namespace',
     load: async () => (await import('./share.ts')).share,

@@ -8,6 +8,7 @@ import { refuseForeign } from '../../../api/reading/read-options.ts'
 import { read, replayWrite, write } from '../../../api/reading/registry-context.ts'
 import { visibleToAll } from '../../../api/reading/visibility.ts'
 import { errorReply } from '../../../api/replies.ts'
+import type { Run } from '../../../api/routing/route.ts'
 import type { Budget } from '../../../base/budget.ts'
 import { failure } from '../../../base/failure.ts'
 import { runSteps, type Steps } from '../../../base/steps.ts'
@@ -18,6 +19,7 @@ import { changeEntries, entriesMax, type EntryChange } from '../writes/apply.ts'
 import { decodeEntry, kindNamed, memberOf } from '../entries/decode.ts'
 import { entryJson, entryKinds, entryLabel, isEntryKind, recordOf } from '../entries/entry.ts'
 import type { ConfigEntry, EntryData, EntryId, EntryKind } from '../entries/entry.ts'
+import { exportsId } from '../entries/exports-claim.ts'
 import { gatewayModesIn } from '../entries/gateway-modes.ts'
 import { isApiGatewayKind } from '../entries/kinds/api-gateway.ts'
 import { defaultPolicyHeader } from '../intentions/routes.ts'
@@ -35,8 +37,8 @@ import { patternsBudget } from '../entries/validation/patterns.ts'
 import { acceptContents, acceptInSteps } from '../entries/validation/validate.ts'
 import { warnedWrite } from '../writes/warned-write.ts'
 import type { Receipt } from '../../../ports/stamp.ts'
+import { requireWithdrawal } from './exports-in-secondary.ts'
 
-export { listExported } from './exported.ts'
 export { readChanges } from './changes.ts'
 export { acceptPrimary } from './own-entries.ts'
 
@@ -108,9 +110,24 @@ async function readEntry(
   return errorReply(failure('api.not-found', { reason }), reply.headers)
 }
 
-export const putEntry = inPrimary<MeshContext>(async (context, call) => {
-  const json = decode.decodeBody(call.request.body, raw, errorPrefix)
-  const put = await runSteps(accept(call, json, { budget: patternsBudget() }), 1)
+/** Like `inPrimary`, but a request that touches `exported-services` stays in its datacenter. */
+function entryWrite(kindsOf: (call: Call) => readonly unknown[], run: Run<MeshContext>): Run<MeshContext> {
+  const forwarding = inPrimary(run)
+  return (context, call) =>
+    (isSecondary(context) && kindsOf(call).includes(exportsId.kind) ? run : forwarding)(context, call)
+}
+
+const isSecondary = ({ registry, primaryDatacenter }: MeshContext): boolean =>
+  primaryDatacenter !== registry.datacenter
+
+const entryIn = ({ request }: Call): unknown => decode.decodeBody(request.body, raw, errorPrefix)
+const kindInBody = (call: Call): readonly unknown[] => [memberOf(entryIn(call), 'kind')]
+const kindInPath = (call: Call): readonly unknown[] => [pathOf(call).kind]
+const kindsInBatch = (call: Call): readonly unknown[] =>
+  operationsIn(call).flatMap(({ Set, Delete }) => [memberOf(Set, 'kind'), memberOf(Delete, 'kind')])
+
+export const putEntry = entryWrite(kindInBody, async (context, call) => {
+  const put = await runSteps(accept(call, entryIn(call), { budget: patternsBudget() }), 1)
   await acceptContents(put)
   return applyChanges(context, call, [{ put, cas: casOf(call) }])
 })
@@ -135,7 +152,7 @@ function* accept(
   return yield* acceptInSteps(entry, budget)
 }
 
-export const deleteEntry = inPrimary<MeshContext>(async (context, call) => {
+export const deleteEntry = entryWrite(kindInPath, async (context, call) => {
   const { kind, name } = pathOf(call)
   if (name === undefined)
     throw failure('api.not-found', { reason: 'Must provide both a kind and name to delete' })
@@ -161,9 +178,7 @@ function casOf({ query }: Call): number | undefined {
 
 const readBatch = decode.list(decode.object({ Set: raw, Delete: raw, CAS: decode.optional(decode.count) }))
 
-/** Returns `false` and changes nothing if any `CAS` does not match. */
-export const applyBatch = inPrimary<MeshContext>(async (context, call) => {
-  const { body } = call.request
+function operationsIn({ request: { body } }: Call): ReturnType<typeof readBatch> {
   const operations =
     body.length > batchLimits.bytes ? undefined : decode.decodeBody(body, readBatch, errorPrefix)
   if (!operations || operations.length > batchLimits.changes) {
@@ -172,6 +187,12 @@ export const applyBatch = inPrimary<MeshContext>(async (context, call) => {
   }
   if (operations.length === 0)
     throw failure('api.bad-request', { reason: 'the batch is empty; give at least one Set or Delete' })
+  return operations
+}
+
+/** Returns `false` and changes nothing if any `CAS` does not match. */
+export const applyBatch = entryWrite(kindsInBatch, async (context, call) => {
+  const operations = operationsIn(call)
   const changes = await runSteps(changesOf(call, operations), operations.length)
   for (const change of changes) if ('put' in change) await acceptContents(change.put)
   return applyChanges(context, call, changes)
@@ -218,6 +239,7 @@ async function applyChanges(
     for (const { resource, access, name } of needed) rights.require(resource, access, name)
     if ('put' in change) requireAllSpellings(context.registry.state, rights, change.put)
   }
+  if (isSecondary(context)) requireWithdrawal(context, changes)
   const countMax = countMaxFor(entriesMax, rights, {
     count: context.registry.state.table(entryTable).rows().size + changes.length,
     isUrgent: () => changes.every((change) => !('put' in change) || deniesOnly(change.put)),

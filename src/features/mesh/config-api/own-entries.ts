@@ -1,7 +1,4 @@
-/**
- * Records whether the config entries were written in this datacenter or are replicas. Metadata is immutable, so each switch is
- * a new key. Without any key, the entries count as replicas, as in release 0.5.0.
- */
+/** Keeps replication from discarding the config entries that were written in this datacenter, until an operator agrees. */
 import type { Call } from '../../../api/call.ts'
 import { refuseForeign } from '../../../api/reading/read-options.ts'
 import { jsonReply } from '../../../api/replies.ts'
@@ -11,34 +8,25 @@ import { NeedsConsent } from '../../../ports/replication.ts'
 import type { ApiReply } from '../../../ports/request.ts'
 import type { LeaderTask } from '../../../server/leader/task-loop.ts'
 import { entryLabel, type ConfigEntry } from '../entries/entry.ts'
+import { exportsId, listExports, storedExports } from '../entries/exports-claim.ts'
+import { hasOwnEntries, switchOrigin } from '../entries/origin.ts'
 import type { MeshContext } from '../entries/primary.ts'
 import { entryTable } from '../entries/table.ts'
 import { consentPath } from './routes.ts'
 
 type Store = Pick<Registry, 'state' | 'write'>
-type Origin = 'own' | 'copied'
 
 const listedMax = 20
 
-function lastSwitch({ state }: Store): { readonly count: number; readonly origin: string } {
-  let count = 0
-  while (state.metadata(`entries-origin ${count + 1}`) !== undefined) count++
-  return { count, origin: state.metadata(`entries-origin ${count}`) ?? 'copied' }
-}
-
-async function switchTo(registry: Store, value: Origin): Promise<void> {
-  const { count, origin } = lastSwitch(registry)
-  if (origin !== value)
-    await registry.write({ type: 'set-metadata', key: `entries-origin ${count + 1}`, value })
-}
-
-/** For the leader of a primary datacenter. */
+/** For the leader of a primary datacenter. With `exported-services`, peering does this, after it has dropped a replica. */
 export function markOwnEntries(registry: Store): LeaderTask {
   const table = () => registry.state.table(entryTable)
   return {
     purpose: 'record that the config entries belong to this datacenter',
     topics: table().all().topics,
-    run: async () => (table().rows().size > 0 ? switchTo(registry, 'own') : undefined),
+    async run() {
+      if (table().rows().size > 0 && !storedExports(registry.state)) await switchOrigin(registry, 'own')
+    },
   }
 }
 
@@ -47,13 +35,21 @@ export async function giveUpOwnEntries(
   registry: Store,
   { changed, removed }: Readonly<Record<'changed' | 'removed', readonly ConfigEntry[]>>,
 ): Promise<void> {
-  if (lastSwitch(registry).origin !== 'own') return
+  if (!hasOwnEntries(registry.state)) return
   const losses = [...listOf('remove', removed), ...listOf('replace', changed)]
-  if (losses.length === 0) return switchTo(registry, 'copied')
+  if (losses.length === 0) return switchOrigin(registry, 'copied')
   throw new NeedsConsent(
     `this datacenter has its own config entries, so it does not replicate from the primary datacenter. That would ${losses.join(', and ')}. ` +
-      `Write the entries that you need to the primary datacenter, and send PUT ${consentPath} here to discard the rest`,
+      `Write the entries that you need to the primary datacenter, and send PUT ${consentPath} here to discard the rest` +
+      adviceForExports(removed),
   )
+}
+
+function adviceForExports(removed: readonly ConfigEntry[]): string {
+  const entry = removed.find((each) => each.kind === exportsId.kind)
+  if (!entry) return ''
+  const remedy = "Do not copy it; use 'proconsul services export' here for what peers should get"
+  return `. ${exportsId.kind} has no effect here, and lists ${listExports(entry) || 'nothing'}. ${remedy}`
 }
 
 function listOf(verb: string, entries: readonly ConfigEntry[]): string[] {
@@ -72,6 +68,6 @@ export async function acceptPrimary(
     throw badRequest(
       `${primaryDatacenter} is the primary datacenter; send this request to the datacenter whose entries are to be replaced`,
     )
-  await switchTo(registry, 'copied')
+  await switchOrigin(registry, 'copied')
   return jsonReply(true)
 }

@@ -7,6 +7,7 @@ import type { Registry } from '../../../ports/registry.ts'
 import type { Page, ReplicatedTable } from '../../../ports/replication.ts'
 import type { ApiReply } from '../../../ports/request.ts'
 import { entryFromJson, entryJson, entryLabel, isEntryKind, type ConfigEntry } from '../entries/entry.ts'
+import { claimedExports, exportsId } from '../entries/exports-claim.ts'
 import { lacksKey } from '../entries/keys.ts'
 import { isApiGatewayKind } from '../entries/kinds/api-gateway.ts'
 import { entryTable } from '../entries/table.ts'
@@ -20,6 +21,8 @@ const neverWritten =
 
 export function replicatedEntries(registry: Pick<Registry, 'state' | 'write'>): ReplicatedTable<ConfigEntry> {
   const rows = () => registry.state.table(entryTable).rows()
+  const asCopy = (entry: ConfigEntry | undefined) =>
+    entry?.kind === exportsId.kind && claimedExports(registry.state) ? undefined : entry
   return {
     name: 'config-entries',
     path: changesPath,
@@ -27,8 +30,8 @@ export function replicatedEntries(registry: Pick<Registry, 'state' | 'write'>): 
     read: pageOf,
     keyOf,
     contentOf: (entry) => JSON.stringify(entryJson({ ...entry, createIndex: 0, modifyIndex: 0 })),
-    copyOf: (key) => rows().get(key),
-    copies: () => rows().all(),
+    copyOf: (key) => asCopy(rows().get(key)),
+    copies: () => rows().all().filter(asCopy),
     async write({ added, changed, removed }, { isBlank }) {
       await giveUpOwnEntries(registry, { changed, removed })
       // Deleting the replicas would drop every deny while an operator is still looking for the backup.
@@ -55,7 +58,8 @@ function pageOf(reply: ApiReply): Page<ConfigEntry> {
   const { entries, ...page } = decodeJson(reply) as EntryPage
   // Kinds of a newer release have no effect here.
   const rows = entries.flatMap((json) => (isEntryKind(json['Kind']) ? entryFromJson(json['Kind'], json) : []))
-  return { ...page, rows }
+  // The primary's exports mean its own peers. After a promotion, a copy would reach our peers of those names.
+  return { ...page, rows: rows.filter(({ kind }) => kind !== exportsId.kind) }
 }
 
 /** Such an entry keeps its old replica, and does not block the replication of other entries. */

@@ -6,8 +6,6 @@ import type { MeshContext } from '../entries/primary.ts'
 
 export const changesPath = '/v1/internal/config-changes'
 export const consentPath = '/v1/config-accept-primary'
-/** On `/v1/exported-services` in a secondary datacenter, where the entry exports nothing. */
-export const primaryDatacenterHeader = 'X-Proconsul-Primary-Datacenter'
 
 const { get, put, del, stamped } = featureRoutes<typeof handlers, MeshContext>()
 
@@ -23,7 +21,6 @@ export const entryRoutes: readonly FeatureRoute<typeof handlers, MeshContext>[] 
         put('/v1/config-batch', (api) => api.applyBatch, { exposes: ['/v1/config', '/v1/config/'] }),
       ],
     ),
-    get('/v1/exported-services', (api) => api.listExported),
     get(changesPath, (api) => api.readChanges, { exposes: ['/v1/config/'] }),
     // This endpoint can cause any config entry or intention to be deleted.
     put(consentPath, (api) => api.acceptPrimary, {

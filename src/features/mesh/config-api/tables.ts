@@ -1,11 +1,14 @@
 /** Declares the table of entries, with the commands that change it. */
 import { gates } from '../../../base/format-level.ts'
+import { field, record, stamps } from '../../../records/record.ts'
+import { count, text } from '../../../records/types.ts'
 import { table, type CommandDeclaration, type Table } from '../../../state/schema/table.ts'
 import { referencesOf } from '../entries/references.ts'
 import { changeIntention, mayDeny } from '../intentions/change.ts'
 import { applyEntryChanges, entryGrowth, levelOfEntry, type ChangeEntriesCommand } from '../writes/apply.ts'
 import { consulForm } from './consul/snapshot.ts'
 import { configEntry, entryJson, entryLabel, type EntryData } from '../entries/entry.ts'
+import { claimTable } from '../entries/exports-claim.ts'
 import { withoutKey } from '../entries/keys.ts'
 import { entryTable } from '../entries/table.ts'
 
@@ -44,5 +47,18 @@ export const tables: readonly Table[] = [
     consul: consulForm,
     decodedAs: 'ConfigEntry',
     decode: (entry) => entryJson(withoutKey(entry)),
+  }),
+  table({
+    name: claimTable.name,
+    record: record({ name: field('Name', text), leftoverIndex: field('LeftoverIndex', count), ...stamps }),
+    key: ({ name }) => name,
+    command: 203,
+    check: () => undefined,
+    snapshotKind: 203,
+    level: gates.ownExports,
+    consul: 'none',
+    isDerived: true,
+    lostAs: 'marks that keep exported-services in effect in a secondary datacenter',
+    decodedAs: 'ExportsClaim',
   }),
 ]

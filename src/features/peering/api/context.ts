@@ -10,3 +10,7 @@ export interface PeeringContext extends RegistryContext {
   readonly diagnosis: Pick<Diagnosis, 'causeOf'>
   readonly hub: Pick<Hub, 'isEnabled' | 'port' | 'count' | 'withinLimit' | 'addresses'>
 }
+
+export interface ExportsContext extends RegistryContext {
+  readonly primaryDatacenter: string
+}

@@ -7,7 +7,7 @@ import { badRequest } from '../../../base/failure.ts'
 import { compareText } from '../../../base/order.ts'
 import { forEachInSteps } from '../../../base/steps.ts'
 import type { ApiReply } from '../../../ports/request.ts'
-import { metadataTopic } from '../../../state/topics.ts'
+import type { Query, StateReader } from '../../../state/reader.ts'
 import { addressesOf } from '../core/token.ts'
 import { importTable } from '../state/imports.ts'
 import { hasImports, peeringTable, type Peering } from '../state/peerings.ts'
@@ -54,18 +54,31 @@ class VisibleNames {
   }
 }
 
-/** It never changes, so blocking queries wait for their whole time. */
-const nothing = { key: 'no-peers', topics: [metadataTopic], run: () => ({ index: 1, value: undefined }) }
-
+/** The services with stored instances, which are those that `?peer` finds. */
 export async function listImported(context: PeeringContext, call: Call): Promise<ApiReply> {
-  const refuseIfPeered = (): void => {
-    if (context.hub.count() > 0)
-      throw badRequest('/v1/imported-services is not supported; use /v1/catalog/services?peer=NAME')
+  const { rights } = call
+  const headers = await waitFor(context, call, changesOfImports(context.registry.state))
+  const all = context.peerings.all()
+  // Consul asks for mesh:read. Earlier releases gave everyone the empty list.
+  if (all.length > 0 && !rights.allows('mesh', 'read')) rights.require('peering', 'read')
+  const rows: { readonly Service: string; readonly SourcePeer: string }[] = []
+  const names = new VisibleNames(rights)
+  await forEachInSteps(all, (peering) => {
+    for (const Service of names.among(storedNames(context, peering)))
+      rows.push({ Service, SourcePeer: peering.name })
+  })
+  rows.sort((a, b) => compareText(a.Service, b.Service))
+  return jsonReply(rows, 200, { ...headers, ...names.headers })
+}
+
+function changesOfImports(state: StateReader): Query<undefined> {
+  const tables = [state.table(peeringTable), state.table(importTable)]
+  const parts = tables.map((table) => table.select('index', () => undefined))
+  return {
+    key: 'imported-services',
+    topics: parts.flatMap(({ topics }) => topics),
+    run: () => ({ index: Math.max(...parts.map((part) => part.run().index)), value: undefined }),
   }
-  refuseIfPeered()
-  const headers = await waitFor(context, call, nothing)
-  refuseIfPeered()
-  return jsonReply([], 200, headers)
 }
 
 const timeJson = (ms: number | undefined): string | null =>

@@ -1,6 +1,7 @@
 /**
  * An agent of 0.9.0 drops the namespace on these routes. A peering meant for dev would be created in `default`, and get
  * its exports. Only agents that know peering add `socketHeader` here, and no client can set it.
+ * `src/consul-rpc/unary.ts` learns from this refusal that a peering exists.
  */
 import type { BoundRoute } from '../../../api/routing/route.ts'
 import { badRequest } from '../../../base/failure.ts'

@@ -12,7 +12,7 @@ export interface Exports {
   readonly topics: readonly Topic[]
 }
 
-/** `usesEntry` is true only in the primary datacenter's `default`. A secondary's copy of the entry means other peers. */
+/** See `isEntryInEffect` for `usesEntry`. */
 export function exportsOf(state: StateReader, peer: string, usesEntry: boolean): Exports {
   const own = state.table(peeringTable).get(peer)
   const entry = usesEntry ? entryQuery(state, 'exported-services', 'default') : undefined

@@ -1,6 +1,7 @@
 /** Reads and changes the peerings of one namespace. */
 import type { Stop } from '../../../base/stop.ts'
 import type { Registry } from '../../../ports/registry.ts'
+import { effectTopics, isEntryInEffect, type Place } from '../core/entry-in-effect.ts'
 import { exportsOf, type Exports } from '../core/exports.ts'
 import {
   peeringTable,
@@ -22,8 +23,7 @@ export interface LinkRecord {
 
 interface StoreParts {
   readonly registry: Pick<Registry, 'state' | 'write'>
-  /** See `exportsOf`. */
-  readonly usesExportsEntry: boolean
+  readonly place: Place
 }
 
 export class PeeringStore {
@@ -48,7 +48,9 @@ export class PeeringStore {
   }
 
   exportsOf(name: string): Exports {
-    return exportsOf(this.#parts.registry.state, name, this.#parts.usesExportsEntry)
+    const { state } = this.#parts.registry
+    const { names, topics } = exportsOf(state, name, isEntryInEffect(state, this.#parts.place))
+    return { names, topics: [...topics, ...effectTopics(state)] }
   }
 
   /** Resolves with false if the peering is gone, or not as expected. */

@@ -2,6 +2,7 @@
 import { settingsOf } from '../../../config/feature-settings.ts'
 import { Refusals } from '../../../rpc/refusals.ts'
 import type { ServerPorts } from '../../feature.ts'
+import { placeOf } from '../core/entry-in-effect.ts'
 import { peeringSettings } from '../settings.ts'
 import type { DialerRole } from '../state/peerings.ts'
 import { Diagnosis } from './conditions.ts'
@@ -38,10 +39,7 @@ export function openLinks(
   { config, registry, namespaces, replicator, tools: { clock, log } }: ServerPorts,
   hub: Pick<Hub, 'isEnabled' | 'addresses' | 'leaderAddresses'>,
 ): NamespaceLinks {
-  const peerings = new PeeringStore({
-    registry,
-    usesExportsEntry: registry.namespace === undefined && !replicator,
-  })
+  const peerings = new PeeringStore({ registry, place: placeOf(registry.namespace, !replicator) })
   const domains = [config.dns.domain, config.dns.altDomain].flatMap((each) => each || [])
   const sessionPorts: SessionPorts = {
     registry,

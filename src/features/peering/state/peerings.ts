@@ -6,6 +6,7 @@ import type { Command } from '../../../state/commands/command.ts'
 import { table, type CommandDeclaration, type Table, type Unstamped } from '../../../state/schema/table.ts'
 import { foldCase } from '../../../state/topics.ts'
 import { entryLabel } from '../../mesh/entries/entry.ts'
+import { claimTable, exportsId } from '../../mesh/entries/exports-claim.ts'
 import { entryTable } from '../../mesh/entries/table.ts'
 
 const dialerFields = {
@@ -125,7 +126,7 @@ export function roleOf({ streamSecret, peerId, serverName, certificate, privateK
 
 export const isDialer = (each: Peering): boolean => roleOf(each).kind === 'dialer'
 export const isAcceptor = (each: Peering): boolean => roleOf(each).kind === 'acceptor'
-const hasSecrets = (each: Peering): boolean => roleOf(each).kind !== 'disconnected'
+export const hasSecrets = (each: Peering): boolean => roleOf(each).kind !== 'disconnected'
 
 /** Whether both records lead to the same peer with the same secret. */
 export const isSameLink = (a: Peering, b: Peering | undefined): boolean =>
@@ -200,7 +201,10 @@ function disconnected(saved: Peering, takenNames: ReadonlySet<string>, nowMs: nu
   }
 }
 
-const exportsEntry = { table: entryTable, key: entryLabel({ kind: 'exported-services', name: 'default' }) }
+const exportsEntry = [
+  { table: entryTable, key: entryLabel(exportsId) },
+  { table: claimTable, key: exportsId.name },
+]
 
 const changesExportsEntry = (command: Command): boolean =>
   (command.type === 'change-entries' || command.type === 'change-gateway-entries') &&
@@ -220,7 +224,7 @@ export const peeringTable: Table<Peering, never, 'shared'> = table<Peering, neve
   decodedAs: 'Peering',
   keepsNamespace: true,
   // A running peer must neither lose an export that is newer than the backup, nor regain one that was revoked since.
-  preservedInRestore: (present) => (present.some(hasSecrets) ? [exportsEntry] : []),
+  preservedInRestore: (present) => (present.some(hasSecrets) ? exportsEntry : []),
   conflictsWithRestore: (command, recordCount) =>
     command.type === 'change-peering' || (recordCount > 0 && changesExportsEntry(command)),
   afterRestore({ saved, present }, { index, time }) {

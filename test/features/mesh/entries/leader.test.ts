@@ -83,9 +83,10 @@ function datacenters(rules: string) {
   return { primary, secondary, control, warnings, start, copied, conditions: () => replication.conditions() }
 }
 
-test('another datacenter copies all kinds, then only the changes, each batch in one step', async () => {
+test('another datacenter copies all kinds but exports, then only the changes, each batch in one step', async () => {
   const { primary, secondary, start, copied } = datacenters('acl = "write"')
   await primary.put(...accepted.map(({ given }) => given))
+  await primary.send('DELETE /v1/config/exported-services/default')
   await secondary.put(defaults('stray'))
   start()
   await copied()
