@@ -21,17 +21,27 @@ const contract = fileURLToPath(new URL('../../proto/consul/operator.proto', impo
 const loaded = loadPackageDefinition(loadSync(contract)) as unknown as ProtoGrpcType
 const { OperatorService } = loaded.hashicorp.consul.internal.operator
 
-/** These methods list records for a mesh across peers, of which there are none. An empty message is an empty list. */
-const emptyLists = [
-  '/hashicorp.consul.internal.peering.PeeringService/TrustBundleListByService',
-  '/hashicorp.consul.internal.configentry.ConfigEntryService/GetResolvedExportedServices',
-]
+/** This method lists records for a mesh across peers, of which there are none. An empty message is an empty list. */
+const trustBundles = '/hashicorp.consul.internal.peering.PeeringService/TrustBundleListByService'
 
-/** These find nothing until the datacenter has a peering. From then on they fail, because that answer would be wrong. */
-const peeringReads = [
-  '/hashicorp.consul.internal.peering.PeeringService/PeeringList',
-  '/hashicorp.consul.internal.peering.PeeringService/PeeringRead',
-]
+/** The HTTP routes that must all return an empty list before a method may find nothing, and what it reads. */
+interface Proof {
+  readonly subject: string
+  readonly paths: readonly string[]
+}
+
+/** A request that no agent of ours has passed on gets 400 here while some namespace has a peering. */
+const noPeering = '/v1/imported-services'
+
+/** These methods can only find nothing. They fail where that answer could be wrong. */
+const peeringReads: Readonly<Record<string, Proof>> = {
+  'peering.PeeringService/PeeringList': { subject: 'peerings', paths: [noPeering] },
+  'peering.PeeringService/PeeringRead': { subject: 'peerings', paths: [noPeering] },
+  'configentry.ConfigEntryService/GetResolvedExportedServices': {
+    subject: 'exported services',
+    paths: [noPeering, '/v1/exported-services'],
+  },
+}
 
 type BytesCall = ServerUnaryCall<Buffer, Buffer>
 
@@ -50,8 +60,12 @@ export function addUnaryMethods(server: Server, handler: ApiHandler): void {
     const List: typeof answer = (call, reply) => afterWait(call, () => answer(call, reply))
     server.addService({ List: { path, ...bytesOnly } }, { List })
   }
-  for (const path of emptyLists) add(path, answerEmpty)
-  for (const path of peeringReads) add(path, (call, reply) => void answerUnlessPeered(call, reply, handler))
+  add(trustBundles, answerEmpty)
+  for (const [name, proof] of Object.entries(peeringReads))
+    add(
+      `/hashicorp.consul.internal.${name}`,
+      (call, reply) => void answerIfEmpty(call, reply, handler, proof),
+    )
   server.addService(OperatorService.service, {
     TransferLeader(call: ServerUnaryCall<Choice, Outcome>, reply: sendUnaryData<Outcome>): void {
       void transferLeader(call, handler).then(
@@ -77,25 +91,26 @@ function answerEmpty(call: BytesCall, reply: sendUnaryData<Buffer>): void {
   reply(null, Buffer.alloc(0))
 }
 
-/** That route needs no rights, and answers 400 exactly while some namespace has a peering. */
-async function answerUnlessPeered(
+async function answerIfEmpty(
   call: BytesCall,
   reply: sendUnaryData<Buffer>,
   handler: ApiHandler,
+  { subject, paths }: Proof,
 ): Promise<void> {
-  const question = {
-    method: 'GET',
-    path: '/v1/imported-services',
-    query: 'stale',
-    headers: {},
-    body: Buffer.alloc(0),
+  for (const path of paths) {
+    const question = { method: 'GET', path, query: 'stale', headers: {}, body: Buffer.alloc(0) }
+    const answer = await handler({ ...question, cancellation: new Cancellation() }).catch(() => undefined)
+    if (!answer || answer.status > 403)
+      return reply({
+        code: status.UNAVAILABLE,
+        details: `the server cannot read the ${subject} now; try again`,
+      })
+    if (answer.status !== 200 || answer.body.toString().trim() !== '[]') {
+      const details = `Consul's agents cannot read ${subject} here; ask a Proconsul agent`
+      return reply({ code: status.UNIMPLEMENTED, details })
+    }
   }
-  const answer = await handler({ ...question, cancellation: new Cancellation() }).catch(() => undefined)
-  if (answer?.status !== 400) return answerEmpty(call, reply)
-  reply({
-    code: status.UNIMPLEMENTED,
-    details: "Consul's agents cannot read peerings here; ask a Proconsul agent",
-  })
+  answerEmpty(call, reply)
 }
 
 /** Rejects with the reason why leadership was not transferred. */

@@ -60,17 +60,29 @@ test('the leadership moves to the server that is named', async () => {
   await expect(call(transfer)).rejects.toMatchObject({ details: 'cannot find peer' })
 })
 
-test('the lists about peers are empty, and that of peerings fails once there is one', async () => {
-  let status = 200
-  const call = await serve(async () => ({ status, headers: {}, body: Buffer.alloc(0) }))
-  const lists = [
-    'peering.PeeringService/PeeringList',
-    'peering.PeeringService/TrustBundleListByService',
-    'configentry.ConfigEntryService/GetResolvedExportedServices',
-  ]
-  for (const list of lists) expect(await call(`/hashicorp.consul.internal.${list}`)).toHaveLength(0)
-  status = 400
-  await expect(call(`/hashicorp.consul.internal.${lists[0]}`)).rejects.toThrow('cannot read peerings')
+const reads = [
+  'peering.PeeringService/TrustBundleListByService',
+  'peering.PeeringService/PeeringList',
+  'peering.PeeringService/PeeringRead',
+  'configentry.ConfigEntryService/GetResolvedExportedServices',
+]
+const [empty, refused, unknown] = [/^0$/, /ask a Proconsul agent/, /try again/]
+
+test.each<readonly [string, Record<string, readonly [number, string]>, readonly RegExp[]]>([
+  ['nothing is peered or exported', {}, [empty, empty, empty, empty]],
+  ['a peering exists', { imported: [400, ''] }, [empty, refused, refused, refused]],
+  ['the entry exports something', { exported: [200, '[{}]'] }, [empty, empty, empty, refused]],
+  ['the entry needs rights', { exported: [403, ''] }, [empty, empty, empty, refused]],
+  ['the server cannot tell', { imported: [500, ''] }, [empty, unknown, unknown, unknown]],
+])('the reads about peers are empty only if that is true: %s', async (_, answers, expected) => {
+  const call = await serve(async ({ path }) => {
+    const [status, text] = answers[path.replace(/^\/v1\/|-services$/g, '')] ?? [200, '[]']
+    return { status, headers: {}, body: Buffer.from(text) }
+  })
+  const outcomes = reads.map((name) =>
+    call(`/hashicorp.consul.internal.${name}`).then(({ length }) => String(length), String),
+  )
+  expect(await Promise.all(outcomes)).toEqual(expected.map((pattern) => expect.stringMatching(pattern)))
 })
 
 test('an empty list blocks for a caller that knows it, until its time is over', async () => {
