@@ -11,6 +11,7 @@ import {
 import type { ApiResponse } from '../../src/api/client/client.ts'
 import type { Case } from './case.ts'
 import { processTag } from '../../src/agent/membership/sync-requests.ts'
+import { shortJoinTag } from '../../src/gossip/index.ts'
 
 export interface Picture {
   readonly status: number
@@ -123,6 +124,7 @@ const ownTags = new Set<string>([
   formatTag,
   processTag,
   releaseTag,
+  shortJoinTag,
   usesTag,
   versionsTag,
 ])

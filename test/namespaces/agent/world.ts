@@ -85,6 +85,7 @@ export async function agentWorld(
       certificates: {} as never,
       pool: {
         members: () => [],
+        size: () => 0,
         onEvent: ignore,
         onUserEvent: ignore,
         onQuery: (_: string, run: () => void) => queries.add(run),
