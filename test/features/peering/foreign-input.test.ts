@@ -1,7 +1,7 @@
 /** What the leader does with invalid or oversized messages. */
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { resourceTypes } from '../../../src/features/peering/protocol/messages.ts'
-import { instance, list, resource, service } from './far-side.ts'
+import { instance, instances, list, resource, service } from './far-side.ts'
 import { Leader } from './world.ts'
 
 let leader: Leader
@@ -56,4 +56,17 @@ test('an acceptor takes no roots or addresses from its dialer', async () => {
   const far = leader.connect()
   await far.send(list(), resource(resourceTypes.addresses, 'server-addrs', Buffer.from('\n\x03a:1')))
   expect(leader.peering().addresses).toEqual([])
+})
+
+test("Consul's invented sidecars take no room, however large they are", async () => {
+  const far = leader.connect()
+  const sidecar = { Node: { Meta: { pad: 'x'.repeat(100_000) } }, Service: { Kind: 'connect-proxy' } }
+  for (let number = 0; number < 20; number++) {
+    const name = `s${number}-sidecar-proxy`
+    await far.send(service(name, instances(name, 1, 20, sidecar)))
+  }
+  await far.send(list('a'), service('a', [instance('a', 1, sidecar), instance('a', 2)]))
+  expect([far.status, leader.rows()]).toEqual([undefined, ['a-2']])
+  await far.send(service('a', [instance('a', 2, sidecar)]))
+  expect(leader.rows()).toEqual([])
 })

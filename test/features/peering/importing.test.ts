@@ -270,7 +270,7 @@ describe('the quota', () => {
     await far.send(service('a', instances('a', 1, 4)), service('b', instances('b', 100, 2)))
     gate.resolve()
     await leader.pass()
-    expect(leader.rows()).toEqual(['a-1', 'a-2', 'b-100', 'b-101'])
+    expect(leader.rows()).toEqual(['a-1', 'a-2', 'a-3', 'b-100', 'b-101'])
     expect(leader.conditions()['peering-incomplete']).not.toContain('import of b')
   })
 })

@@ -1,5 +1,6 @@
 /** Fits the difference of one service into the quota, and orders its writes. Pure. */
 import type { Steps } from '../../../base/steps.ts'
+import { formatBytes } from '../../../base/syntax/bytes.ts'
 import { recordBytes } from '../../../state/usage/footprint.ts'
 import { importKey, type ImportData } from '../state/imports.ts'
 import { differsOnlyInStatus, type Replacement, type ServiceDiff } from './import-diff.ts'
@@ -57,6 +58,13 @@ export function ownRoom(
   return { bytes, reserveBytes: Math.max(0, forReplacements - bytes) }
 }
 
+/** The limit that leaves less room. */
+export function describeLimit({ limitBytes, importedBytes, freeBytes }: Usage): string {
+  return freeBytes < limitBytes - importedBytes
+    ? 'the quota of the registry or the namespace is used up'
+    : `imports may take ${formatBytes(limitBytes)}, a quarter of the quota`
+}
+
 export interface ImportPlan {
   readonly writes: readonly RowWrite[]
   /** How many instances are left out, or outdated. */
@@ -78,8 +86,8 @@ function update(change: Replacement): RowWrite {
   return { put: after, growth: recordBytes(after) - recordBytes(before), fallback }
 }
 
-function addition(put: ImportData, replaced: ImportData | undefined): RowWrite {
-  if (!replaced) return { put, growth: recordBytes(put), isAddition: true }
+function addition(put: ImportData, replaced: ImportData | undefined, isSuccessor: boolean): RowWrite {
+  if (!replaced) return { put, growth: recordBytes(put), ...(!isSuccessor && { isAddition: true }) }
   const fallback = removal(replaced)
   return { ...fallback, put, growth: recordBytes(put) + fallback.growth, fallback }
 }
@@ -87,12 +95,18 @@ function addition(put: ImportData, replaced: ImportData | undefined): RowWrite {
 /**
  * A large service takes several log entries, and readers see each. So every removal goes together with an addition for
  * as long as there are any, with the healthy ones first. A deployment that replaces all instances never empties it.
+ * `vacancies` further additions replace instances that earlier messages have removed.
  */
-export function* planImport({ added, changed, removed }: ServiceDiff, room: Room): Steps<ImportPlan> {
+export function* planImport(
+  { added, changed, removed }: ServiceDiff,
+  room: Room,
+  vacancies = 0,
+): Steps<ImportPlan> {
   const wanted: RowWrite[] = []
   for (const change of changed) yield wanted.push(update(change))
   const byHealth = added.toSorted((a, b) => healthRank[a.status] - healthRank[b.status])
-  for (const [at, row] of byHealth.entries()) yield wanted.push(addition(row, removed[at]))
+  for (const [at, row] of byHealth.entries())
+    yield wanted.push(addition(row, removed[at], at < removed.length + vacancies))
   const surplus: RowWrite[] = []
   for (const row of removed.slice(added.length)) yield surplus.push(removal(row))
 

@@ -5,6 +5,7 @@
 import { ownBytes } from '../../../base/own-bytes.ts'
 import { formatBytes, MiB } from '../../../base/syntax/bytes.ts'
 import { foldCase } from '../../../state/topics.ts'
+import { hasOnlyProxies } from '../protocol/messages.ts'
 import { PeerError } from '../protocol/peer-error.ts'
 
 export const heldBytesMax = 32 * MiB
@@ -28,7 +29,8 @@ export class Inbox {
   takeService(given: string, message: Buffer): void {
     if (given.length > nameLengthMax) return
     const name = foldCase(given)
-    this.#hold(name, ownBytes(message))
+    // Consul invents a sidecar for each pair of a mesh service and a gateway. We import none, but they could fill the limit.
+    this.#hold(name, hasOnlyProxies(message) ? noInstances : ownBytes(message))
     if (this.listed?.has(name)) this.due.add(name)
   }
 

@@ -3,18 +3,25 @@ import type { Cancellation } from '../../../base/cancellation.ts'
 import type { Clock } from '../../../base/clock.ts'
 import { counted } from '../../../base/counted.ts'
 import type { Steps } from '../../../base/steps.ts'
-import { formatBytes } from '../../../base/syntax/bytes.ts'
 import type { Registry } from '../../../ports/registry.ts'
 import type { LeaderTask } from '../../../server/leader/task-loop.ts'
 import { foldCase } from '../../../state/topics.ts'
 import { recordBytes } from '../../../state/usage/footprint.ts'
 import { diffService, type KnownInstances, type ServiceDiff } from '../core/import-diff.ts'
-import { commonRoom, ownRoom, planImport, type ImportPlan, type Usage } from '../core/import-plan.ts'
+import {
+  commonRoom,
+  describeLimit,
+  ownRoom,
+  planImport,
+  type ImportPlan,
+  type Usage,
+} from '../core/import-plan.ts'
 import type { ImportPlace } from '../core/import-row.ts'
 import { Inbox } from '../core/inbox.ts'
+import { Vacancies } from '../core/vacancies.ts'
 import { decode, resourceTypes } from '../protocol/messages.ts'
 import { excerpt, PeerError } from '../protocol/peer-error.ts'
-import { atPeer, importTable } from '../state/imports.ts'
+import { atPeer, importTable, type ImportData } from '../state/imports.ts'
 import { ImportBatch } from './import-batch.ts'
 import type { ImportQuota } from './quota.ts'
 import type { LinkRecord } from './store.ts'
@@ -42,6 +49,7 @@ export class Importer {
   readonly #place: ImportPlace
   readonly #workload: Workload
   readonly #inbox = new Inbox()
+  readonly #vacancies = new Vacancies()
   readonly #known = new Map<string, KnownInstances>()
   readonly #unfit = new Set<string>()
   /** By service. */
@@ -178,9 +186,14 @@ export class Importer {
   async #importService(name: string, batch: ImportBatch, life: Cancellation): Promise<boolean> {
     const message = this.#inbox.messageOf(name)
     this.#unfit.delete(name)
-    const diff = message && (await this.#diff(name, message))
+    if (!message) return false
+    const { registry, clock } = this.#parts
+    const rows = registry.state.table(importTable).rows().where('service', atPeer(this.#place.peer, name))
+    const diff = await this.#diff(name, message, rows)
     if (!diff) return false
-    const { writes, unfit } = await this.#plan(diff, batch)
+    if (diff.removed.length > 0) this.#vacancies.noteRemoval(name, rows.length, clock.nowMs())
+    const vacancies = this.#vacancies.count(name, rows.length, clock.nowMs())
+    const { writes, unfit } = await this.#plan(diff, vacancies, batch)
     for (const write of writes) {
       if (batch.isFull && !life.cancelled) await batch.flush()
       batch.add(name, write)
@@ -191,16 +204,12 @@ export class Importer {
     this.#problems.delete(name)
     if (diff.skipped > 0)
       this.#noteProblem(name, `${counted(diff.skipped, 'instance')} skipped, the first because ${diff.fault}`)
-    if (unfit > 0) {
-      const limit = `imports may take ${formatBytes(this.#usage(batch).limitBytes)}, a quarter of the quota`
-      this.#noteUnfit(name, `no room for ${counted(unfit, 'instance')}; ${limit}`)
-    }
+    if (unfit > 0)
+      this.#noteUnfit(name, `no room for ${counted(unfit, 'instance')}; ${describeLimit(this.#usage(batch))}`)
     return true
   }
 
-  async #diff(name: string, message: Buffer): Promise<ServiceDiff | undefined> {
-    const stored = this.#parts.registry.state.table(importTable).rows()
-    const rows = stored.where('service', atPeer(this.#place.peer, name))
+  async #diff(name: string, message: Buffer, rows: readonly ImportData[]): Promise<ServiceDiff | undefined> {
     try {
       return await this.#workload.run(
         diffService(message, { name, rows, known: this.#known.get(name) }, this.#place),
@@ -213,14 +222,14 @@ export class Importer {
   }
 
   /** Counting this peer's bytes reads all of its rows, so that happens only if the common room is too small. */
-  async #plan(diff: ServiceDiff, batch: ImportBatch): Promise<ImportPlan> {
+  async #plan(diff: ServiceDiff, vacancies: number, batch: ImportBatch): Promise<ImportPlan> {
     const isGrowing = diff.added.length + diff.changed.length > 0
     const room = isGrowing ? commonRoom(this.#usage(batch)) : { bytes: 0, reserveBytes: 0 }
-    const plan = await this.#workload.run(planImport(diff, room))
+    const plan = await this.#workload.run(planImport(diff, room, vacancies))
     const peers = plan.unfit > 0 ? this.#parts.quota.peerCount() : 0
     if (peers < 2) return plan
     const ownBytes = (this.#ownBytes ??= batch.growth + (await this.#workload.run(this.#storedBytes())))
-    return this.#workload.run(planImport(diff, ownRoom(this.#usage(batch), { ownBytes, peers })))
+    return this.#workload.run(planImport(diff, ownRoom(this.#usage(batch), { ownBytes, peers }), vacancies))
   }
 
   *#storedBytes(): Steps<number> {

@@ -101,3 +101,30 @@ export function* instancesIn(message: Buffer): Generator<Buffer | undefined> {
   }
   while (reader.pos < reader.len) yield nextField()
 }
+
+/** The fields `Node` and `Service` of an instance, and `Kind` of that service, each with a length. */
+const tags = { node: 0x0a, service: 0x12, kind: 0x0a } as const
+/** Bounds the time of one message. A real one has a proxy for each mesh gateway. */
+const proxiesMax = 10_000
+
+/** Whether an `ExportedService` surely has nothing but proxies and gateways. It decodes none of them. */
+export function hasOnlyProxies(message: Buffer): boolean {
+  let count = 0
+  try {
+    for (const instance of instancesIn(message))
+      if (!instance || !hasKind(instance) || ++count > proxiesMax) return false
+    return true
+  } catch {
+    // The importer reports a malformed message.
+    return false
+  }
+}
+
+/** Encoders write fields in the order of their numbers. For any other order, this is false. */
+function hasKind(instance: Buffer): boolean {
+  const reader = protobuf.Reader.create(instance)
+  if (reader.uint32() !== tags.node) return false
+  reader.skip(reader.uint32())
+  if (reader.uint32() !== tags.service || reader.uint32() === 0) return false
+  return reader.uint32() === tags.kind && reader.uint32() > 0
+}

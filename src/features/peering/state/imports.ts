@@ -36,7 +36,7 @@ export interface ChangeImports extends PeeringRef {
   /** Changes of health alone, by key. They count as no growth, so that no quota can keep a failed instance healthy. */
   readonly statuses?: readonly (readonly [key: string, status: ImportData['status']])[]
   readonly removed: readonly string[]
-  /** The change adds no instance beyond those that it, or the rest of its service's update, removes. */
+  /** The change adds no instance beyond those that it removes, or that its service has lost lately. */
   readonly isReplacement: boolean
   /** The awaited services that are complete with this change. */
   readonly arrived: readonly string[]
