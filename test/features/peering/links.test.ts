@@ -13,7 +13,7 @@ import { hasImports, type Peering } from '../../../src/features/peering/state/pe
 import { creation } from '../../namespaces/log.ts'
 import { aNode, aService } from '../../state/builders.ts'
 import { instance, instances, list, service } from './far-side.ts'
-import { asDialer, Leader, withoutDialing } from './world.ts'
+import { asDialer, Leader, withoutDialing, type FarEnd } from './world.ts'
 
 let leader: Leader
 afterEach(() => leader?.stop())
@@ -112,7 +112,20 @@ test('our deletion tells the peer, but the end of our leadership does not', asyn
   await leader.pass(200)
   const wasTold = [first, second].map(({ received }) => received.some(({ terminated }) => terminated))
   expect([wasTold, first.status?.code, leader.rows()]).toEqual([[false, true], 9, []])
-  expect(second.status?.text).toBe('the peering was deleted')
+})
+
+test.each<[string, (far: FarEnd) => Promise<void>]>([
+  ['the peer ends it', (far) => far.hangUp()],
+  ['the peer is silent', () => leader.pass(40_000)],
+  ['five minutes have passed', (far) => far.stayFor(20_000)],
+])('after a deletion, the call stays open for a busy peer, until %s', async (_, end) => {
+  const far = await active()
+  leader.delete()
+  await far.stayFor(280_000)
+  await far.send(service('a', [instance('a', 7)]))
+  expect([far.received.at(-1), far.status, leader.rows()]).toEqual([{ terminated: {} }, undefined, []])
+  await end(far)
+  expect([far.status?.code, leader.clock.pending]).toEqual([9, 0])
 })
 
 test('a new peering of the same name never shows the rows of its predecessor', async () => {

@@ -20,6 +20,8 @@ import { Workload } from './workload.ts'
 
 const heartbeatMs = 15_000
 const silenceMs = 40_000
+/** How long a peer may take to work through its backlog and reach the news of a deletion. */
+const farewellMs = 300_000
 /** The exporter stops far below this, so only the acknowledgements for a peer that never reads can reach it. */
 const queuedBytesMax = 2 * messageBytesMax
 /** A nonce is only echoed. */
@@ -43,6 +45,8 @@ export class Session implements Stream {
   readonly #route: RouteFollower | undefined
   readonly #subscriptions: readonly string[]
   readonly #life = new Cancellation()
+  /** Ends with the call, which outlasts `#life` after a deletion. */
+  readonly #connection = new Cancellation()
   readonly #ended = Promise.withResolvers<PeerError>()
   /** When the first message came, which shows that the peer has accepted the stream. */
   #heardAtMs: number | undefined
@@ -105,15 +109,27 @@ export class Session implements Stream {
     return this.#ended.promise
   }
 
+  /**
+   * The news waits behind the services that the peer has not stored yet, and Consul drops that backlog as soon as it
+   * cannot acknowledge one of them. It would keep our instances. So the call stays open until the peer ends it.
+   */
   terminate(): void {
+    const deleted = new PeerError('ended', 'the peering was deleted')
     this.#send({ terminated: {} })
-    this.end(new PeerError('ended', 'the peering was deleted'))
+    this.#release(deleted)
+    void pause(this.#clock, farewellMs, this.#connection).then(() => this.end(deleted))
   }
 
   end(error: PeerError): void {
+    if (this.#connection.cancelled) return
+    this.#connection.cancel()
+    this.#parts.channel.call.close(statusOf(error))
+    this.#release(error)
+  }
+
+  #release(error: PeerError): void {
     if (this.#life.cancelled) return
     this.#life.cancel()
-    this.#parts.channel.call.close(statusOf(error))
     this.#parts.link.release(this, error)
     this.#ended.resolve(error)
   }
@@ -125,7 +141,7 @@ export class Session implements Stream {
       // A stream closes only when its last bytes are read.
       if (!this.#life.cancelled) workload.charge(() => this.#take(decode('Frame', message)))
       // A peer that floods us fills only its own window meanwhile, and then waits.
-      await workload.rest(this.#life)
+      await workload.rest(this.#connection)
     }
   }
 
@@ -167,7 +183,8 @@ export class Session implements Stream {
 
   async #endWhenSilent(): Promise<void> {
     const leftMs = (): number => this.#lastBytesAtMs + silenceMs - this.#clock.nowMs()
-    while (!this.#life.cancelled && leftMs() > 0) await pause(this.#clock, Math.ceil(leftMs()), this.#life)
+    while (!this.#connection.cancelled && leftMs() > 0)
+      await pause(this.#clock, Math.ceil(leftMs()), this.#connection)
     this.end(new PeerError('unreachable', `the peer was silent for ${silenceMs / 1_000} s`))
   }
 }
