@@ -34,5 +34,6 @@ export const allowedSkips: readonly AllowedSkip[] = [
     reason: needsConsul('1.20 or newer'),
   },
   { file: 'test/interop/peering.test.ts', reason: needsConsul('1.21') },
+  { file: 'test/interop/peering-rows.test.ts', reason: needsConsul('1.21') },
   { file: 'test/interop/mesh/routing.test.ts', reason: needsConsul('1.21') },
 ]

@@ -2,52 +2,16 @@
 import { afterEach, expect, test } from 'vitest'
 import { exportMessage } from '../../../src/features/peering/core/export-message.ts'
 import { openLinks } from '../../../src/features/peering/link/wiring.ts'
-import { decode, instancesIn, resourceTypes } from '../../../src/features/peering/protocol/messages.ts'
+import { decode, resourceTypes } from '../../../src/features/peering/protocol/messages.ts'
 import { configEntry } from '../../../src/features/mesh/entries/entry.ts'
 import { runSteps } from '../../../src/base/steps.ts'
-import type { CheckStatus, Command, ServiceData } from '../../../src/state/index.ts'
-import { aCheck, aNode, aService } from '../../state/builders.ts'
+import type { Command } from '../../../src/state/index.ts'
+import { aCheck, aNode } from '../../state/builders.ts'
+import { exporting, instancesOf, leader, news, register, startLeader } from './export-world.ts'
 import { list, subscriptions } from './far-side.ts'
-import { asDialer, Leader, withoutDialing, type FarEnd } from './world.ts'
+import { asDialer, withoutDialing, type FarEnd } from './world.ts'
 
-let leader: Leader
 afterEach(() => leader.stop())
-
-function register(
-  name: string,
-  number: number,
-  status?: CheckStatus,
-  fields: Partial<ServiceData> = {},
-  output = '',
-) {
-  const service = aService({ id: `${name}-${number}`, name, ...fields })
-  const checks = status ? [aCheck({ id: service.id, serviceId: service.id, status, output })] : []
-  leader.registry.apply({ type: 'register', node: aNode(), skipNodeUpdate: false, service, checks })
-}
-
-async function exporting(exports: string[], reads = true) {
-  leader = new Leader().accept('east', { exports }).lead()
-  const far = leader.connect({ reads })
-  await far.send(...subscriptions)
-  return far
-}
-
-const instancesOf = (message: Buffer) =>
-  [...instancesIn(message)].map((bytes) => decode('Instance', bytes as Buffer))
-
-/** The resources since the last call: `[a,b]` for a list, and `a: a-1 passing` for a service. */
-async function news(far: FarEnd): Promise<string[]> {
-  await leader.pass()
-  return far.received.splice(0).flatMap(({ resource }) => {
-    const value = (resource?.content?.value ?? Buffer.alloc(0)) as Buffer
-    if (!resource) return []
-    if (resource.type === resourceTypes.list) return `[${decode('Names', value).names ?? ''}]`
-    const all = instancesOf(value).map(({ Service, Checks = [] }) =>
-      [Service?.ID, ...Checks.map(({ Status }) => Status)].join(' '),
-    )
-    return `${resource.id}: ${all.join(', ')}`
-  })
-}
 
 test('only exported services leave, each when it changes, and a list withdraws them', async () => {
   const far = await exporting(['a', 'consul'])
@@ -124,21 +88,8 @@ test('a peer that does not read gets the newest state when it does, and no backl
   expect([all.length < 10, all.at(-1)]).toEqual([true, 'a: a-1 critical'])
 })
 
-test('a rejection is reported until the service is sent again', async () => {
-  const far = await exporting(['a'])
-  const { nonce = '' } = far.received.findLast(({ resource }) => resource?.id === 'a')?.resource ?? {}
-  await far.send(
-    { resource: { type: resourceTypes.list } },
-    { request: { type: resourceTypes.service, nonce, error: { text: 'no\u001b' } } },
-  )
-  expect(leader.conditions()['peering-incomplete']).toContain('export of a: the peer rejects it: no\\u001b')
-  register('a', 1)
-  await leader.pass()
-  expect(leader.conditions()).toEqual({})
-})
-
 test('an instance leaves with one check and without its virtual IP, and a protected one as passing', async () => {
-  leader = new Leader()
+  startLeader()
   const taggedAddresses = {
     'consul-virtual': { address: '240.0.0.1', port: 80 },
     lan: { address: '10.0.0.1', port: 80 },
@@ -163,7 +114,7 @@ test('an instance leaves with one check and without its virtual IP, and a protec
 })
 
 test('a service above the limit sends what fits, healthy instances first', async () => {
-  leader = new Leader()
+  startLeader()
   for (const [at, status] of (['critical', 'warning', 'passing'] as const).entries())
     register('a', at, status)
   const all = leader.registry.state.instances('a').run().value
@@ -177,7 +128,7 @@ test('a service above the limit sends what fits, healthy instances first', async
 })
 
 test("the entry adds to a peering's own list, but only where it applies", () => {
-  leader = new Leader().accept('east', { exports: ['own', 'Both'] })
+  startLeader().accept('east', { exports: ['own', 'Both'] })
   const Services = [
     ['both', 'east'],
     ['entry', 'east'],
@@ -246,7 +197,9 @@ test('a service is sent when it loses an instance, also its last', async () => {
 })
 
 test.each(subscriptions)('nothing leaves before the peer has subscribed to both types: %#', async (first) => {
-  leader = new Leader().accept('east', { exports: ['a'] }).lead()
+  startLeader()
+    .accept('east', { exports: ['a'] })
+    .lead()
   const far = leader.connect()
   const acknowledgements = subscriptions.map(({ request }) => ({ request: { ...request, nonce: '1' } }))
   await far.send(first, ...acknowledgements)
@@ -291,7 +244,9 @@ test('a service that changes while it waits, and is then withdrawn, does not lea
 })
 
 test('a full stream holds back the further services of a pass, which then leave as they are by that time', async () => {
-  leader = new Leader().accept('east', { exports: ['a', 'b'] }).lead()
+  startLeader()
+    .accept('east', { exports: ['a', 'b'] })
+    .lead()
   register('a', 1, undefined, { tags: ['x'.repeat(300_000)] })
   const far = leader.connect({ reads: false })
   await far.send(...subscriptions)
@@ -343,15 +298,6 @@ test.each<[string, (nonce: string) => object, (() => void)?]>([
   expect(leader.conditions()).toEqual({})
 })
 
-test('the problem of a service ends with its export', async () => {
-  const far = await exporting(['a'])
-  await far.send(list(), { request: { type: resourceTypes.service, nonce: '2', error: { text: 'no' } } })
-  expect(leader.conditions()).toHaveProperty('peering-incomplete')
-  leader.update({ exports: [] })
-  await leader.pass()
-  expect(leader.conditions()).toEqual({})
-})
-
 test('a service above 8 MiB leaves in part, and is reported', async () => {
   const far = await exporting(['a'])
   await far.send(list())
@@ -384,7 +330,7 @@ test('an acceptor sends a subscriber its addresses when they change, but never a
 })
 
 test('a dialer sends no addresses', async () => {
-  leader = new Leader(withoutDialing).accept('east', asDialer).lead()
+  startLeader(withoutDialing).accept('east', asDialer).lead()
   const far = leader.connect()
   await far.send(subscriptionToAddresses)
   expect(addressesAt(far)).toEqual([])
@@ -421,7 +367,9 @@ test('an export whose barrier has failed is tried again', async () => {
 })
 
 test('an exporter whose stream ends during its barrier reads nothing more', async () => {
-  leader = new Leader().accept('east', { exports: ['a'] }).lead()
+  startLeader()
+    .accept('east', { exports: ['a'] })
+    .lead()
   const release = leader.holdBarriers()
   const far = leader.connect()
   await far.send(...subscriptions)

@@ -18,6 +18,9 @@ export interface ExportMessage {
 /** The catalog keeps the object of an instance until that changes, so all peers share one encoding. */
 const encoded = new WeakMap<ServiceInstance, Buffer>()
 
+/** Proxies and gateways stay here. */
+export const isExported = ({ service }: ServiceInstance): boolean => service.kind === ''
+
 /** A peer knows nothing of protection, so it sees a protected instance as passing. */
 const statusOf = ({ checks, protectedAs }: ServiceInstance): CheckStatus =>
   protectedAs ? 'passing' : worstStatus(checks)
@@ -26,7 +29,7 @@ export function* exportMessage(
   instances: readonly ServiceInstance[],
   { datacenter, bytesMax }: { readonly datacenter: string; readonly bytesMax: number },
 ): Steps<ExportMessage> {
-  const plain = instances.filter(({ service }) => service.kind === '')
+  const plain = instances.filter(isExported)
   const parts: Buffer[] = []
   let bytes = 0
   for (const instance of plain) {

@@ -3,11 +3,10 @@
  * starts its successor in a later one. At a full quota, that successor would count as growth and stay out, so each
  * deployment would shrink the service. Pure.
  */
+import { listedNamesMax } from '../protocol/messages.ts'
 
 /** As long as the catalog remembers a local service for its deployments. */
 const keptMs = 15 * 60_000
-/** As many as a peer can list. */
-const servicesMax = 10_000
 
 export class Vacancies {
   /** The most rows that each service had before a removal, with the oldest removal first. */
@@ -19,7 +18,7 @@ export class Vacancies {
     this.#peaks.delete(service)
     this.#peaks.set(service, peak)
     for (const [oldest, { untilMs }] of this.#peaks) {
-      if (untilMs > nowMs && this.#peaks.size <= servicesMax) break
+      if (untilMs > nowMs && this.#peaks.size <= listedNamesMax) break
       this.#peaks.delete(oldest)
     }
   }

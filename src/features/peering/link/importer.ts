@@ -126,7 +126,9 @@ export class Importer {
     this.#lastList = content
     const { names = [] } = decode('Names', content)
     this.#inbox.takeList(names)
-    this.#names = names.filter((name) => this.#inbox.listed?.has(foldCase(name)))
+    // A list may have several spellings of a name.
+    const unseen = new Set(this.#inbox.listed)
+    this.#names = names.filter((name) => unseen.delete(foldCase(name)))
   }
 
   async #pass(life: Cancellation): Promise<void> {

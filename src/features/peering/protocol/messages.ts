@@ -42,12 +42,14 @@ interface Messages {
   readonly Instance: Instance
 }
 
+export const listedNamesMax = 10_000
+
 /** Two bytes can become an object, so only a limit on their number bounds the time that a message takes. */
 const valuesMax: Readonly<Record<keyof Messages, number>> = {
   Frame: 256,
   SecretRequest: 256,
   SecretReply: 256,
-  Names: 10_000,
+  Names: listedNamesMax,
   TrustBundle: 256,
   Instance: 8_192,
 }
@@ -59,8 +61,16 @@ const types = new Map((Object.keys(valuesMax) as (keyof Messages)[]).map((name) 
 
 const typeOf = (name: keyof Messages): protobuf.Type => types.get(name) as protobuf.Type
 
+/** JSON can carry half of a surrogate pair, which is invalid in UTF-8. Go's decoder would refuse the whole message. */
+function newWriter(): protobuf.Writer {
+  const writer = protobuf.Writer.create()
+  const writeString = writer.string.bind(writer)
+  writer.string = (text) => writeString(text.toWellFormed())
+  return writer
+}
+
 export function encode<Name extends keyof Messages>(name: Name, message: Messages[Name]): Buffer {
-  return typeOf(name).encode(message).finish() as Buffer
+  return typeOf(name).encode(message, newWriter()).finish() as Buffer
 }
 
 /** Throws a `PeerError`. Bytes in the result are slices of `bytes`. */
@@ -80,7 +90,7 @@ const instanceTag = 0x0a
 
 /** An `ExportedService` is the concatenation of these, so an unchanged instance is encoded only once. */
 export function instancePart(instance: Instance): Buffer {
-  const writer = protobuf.Writer.create().uint32(instanceTag).fork()
+  const writer = newWriter().uint32(instanceTag).fork()
   return typeOf('Instance').encode(instance, writer).ldelim().finish() as Buffer
 }
 
