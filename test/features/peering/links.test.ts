@@ -422,3 +422,23 @@ test('each change of the state is logged once it is stored, also after a failed 
   await leader.pass(70_000)
   expect(leader.logged.flatMap(([, , { state }]) => state ?? [])).toEqual(['ACTIVE', 'FAILING'])
 })
+
+test.each<[string, () => unknown]>([
+  ['in the next minute', () => leader.pass(62_000)],
+  ['when the leadership ends', () => leader.stop()],
+])(
+  'a flapping peer causes twelve lines a minute about its state, and the last is logged %s',
+  async (_, happen) => {
+    await (await active()).hangUp()
+    for (let count = 0; count < 20; count++) {
+      const far = leader.connect()
+      await far.send(list())
+      await far.hangUp()
+    }
+    expect(leader.logged.splice(0).filter(([, , { state }]) => state)).toHaveLength(12)
+    await happen()
+    expect(leader.logged).toEqual([
+      ['info', 'the state of a peering has changed', { peer: 'east', state: 'FAILING', omittedLines: 59 }],
+    ])
+  },
+)

@@ -94,6 +94,7 @@ async function serve(call: IncomingCall, caller: Caller, ports: AcceptorPorts): 
     return call.close(success)
   }
   const link = namespace.links.openLink(await authenticate(callee, first))
+  // No `await` from here to `run`, which must not get a link that has closed meanwhile.
   if (!link) throw notLeader()
   caller.onAdmitted()
   call.admit()

@@ -106,6 +106,7 @@ export class Dialer {
     } catch (error) {
       return { error }
     }
+    // No `await` from here to `run`, which must not get a link that has closed meanwhile.
     if (link.life.cancelled) {
       channel.call.close(success)
       return { error: new Error('the link is closed') }

@@ -8,13 +8,29 @@ import { roleOf, type Peering, type Role } from '../state/peerings.ts'
 const linesMax = 12
 const periodMs = 60_000
 
+class LineLimit {
+  #periodEndMs = Number.NEGATIVE_INFINITY
+  #left = 0
+
+  take(nowMs: number): boolean {
+    if (nowMs >= this.#periodEndMs) {
+      this.#periodEndMs = nowMs + periodMs
+      this.#left = linesMax
+    }
+    if (this.#left === 0) return false
+    this.#left--
+    return true
+  }
+}
+
 export class LinkLog {
   readonly #log: Logger
   readonly #clock: Pick<Clock, 'nowMs'>
   readonly #role: Role
+  readonly #streamLines = new LineLimit()
+  readonly #stateLines = new LineLimit()
   #loggedCause: string | undefined
-  #periodEndMs = Number.NEGATIVE_INFINITY
-  #linesLeft = 0
+  #unloggedState: Peering['state'] | undefined
   #omitted = 0
 
   constructor(peering: Peering, log: Logger, clock: Pick<Clock, 'nowMs'>) {
@@ -40,20 +56,30 @@ export class LinkLog {
     if (this.#write('warn', 'a peering has no stream', { cause })) this.#loggedCause = cause
   }
 
+  /** The line waits for `flushState`, in place of an older one. */
+  changed(state: Peering['state']): void {
+    if (this.#unloggedState) this.#omitted++
+    this.#unloggedState = state
+  }
+
+  /** A closed link gets no later chance, so its last state may exceed the limit. */
+  flushState({ isClosed }: { readonly isClosed: boolean }): void {
+    const state = this.#unloggedState
+    if (!state || !(this.#stateLines.take(this.#clock.nowMs()) || isClosed)) return
+    this.#unloggedState = undefined
+    this.#emit('info', 'the state of a peering has changed', { state })
+  }
+
   /** Returns false if the line is omitted. The next line that is written counts those. */
   #write(level: 'info' | 'warn', sentence: string, fields: Fields): boolean {
-    const nowMs = this.#clock.nowMs()
-    if (nowMs >= this.#periodEndMs) {
-      this.#periodEndMs = nowMs + periodMs
-      this.#linesLeft = linesMax
-    }
-    if (this.#linesLeft === 0) {
-      this.#omitted++
-      return false
-    }
+    const hasRoom = this.#streamLines.take(this.#clock.nowMs())
+    if (hasRoom) this.#emit(level, sentence, fields)
+    else this.#omitted++
+    return hasRoom
+  }
+
+  #emit(level: 'info' | 'warn', sentence: string, fields: Fields): void {
     this.#log[level](sentence, { ...fields, ...(this.#omitted > 0 && { omittedLines: this.#omitted }) })
-    this.#linesLeft--
     this.#omitted = 0
-    return true
   }
 }

@@ -5,6 +5,7 @@ import { invariant } from '../../../base/invariant.ts'
 import type { Repeat } from '../../../server/leader/task-loop.ts'
 import { toleratedMs, type StreamView } from '../core/status.ts'
 import { PeerError } from '../protocol/peer-error.ts'
+import type { Peering } from '../state/peerings.ts'
 import type { LinkLog } from './link-log.ts'
 import type { LinkRecord } from './store.ts'
 
@@ -90,7 +91,10 @@ export class Link {
     return this.#lastTrafficMs.get(traffic)
   }
 
-  /** Resolves with the reason why the stream has ended. */
+  /**
+   * Resolves with the reason why the stream has ended. A link can close at any `await`, so the caller must not have
+   * one between this call and `Links.openLink`, or its own check of `life.cancelled`.
+   */
   run(stream: Stream): Promise<PeerError> {
     invariant(!this.life.cancelled, 'a closed link gets no stream')
     // The older stream may come from a leader that has vanished without closing it.
@@ -132,6 +136,17 @@ export class Link {
     if (isWanted && !this.#stream && this.#lastError) this.#parts.log.failed(this.#lastError)
   }
 
+  /** The new state is stored. */
+  noteState(state: Peering['state']): void {
+    this.#parts.log.changed(state)
+    this.logState()
+  }
+
+  /** Logs the newest state if the limit on lines has held it back, and has room now. */
+  logState(): void {
+    this.#parts.log.flushState({ isClosed: this.life.cancelled })
+  }
+
   notePair(namespace: string): void {
     invariant(this.#pairedNamespace === undefined, 'a link is paired once')
     this.#pairedNamespace = namespace
@@ -147,6 +162,7 @@ export class Link {
 
   close({ isDeleted }: { readonly isDeleted: boolean }): void {
     this.life.cancel()
+    this.logState()
     if (isDeleted) this.#stream?.terminate()
     else this.#stream?.end(new PeerError('not-leader', 'this server no longer holds the stream'))
   }

@@ -123,9 +123,10 @@ export class Links {
   }
 
   async #review(peering: Peering): Promise<void> {
-    const { peerings, registry, namespaces, log } = this.#parts
+    const { peerings, registry, namespaces } = this.#parts
     const link = this.openLink(peering)
     if (!link) return
+    link.logState()
     const fate = fateOfPair(namespaces, peering)
     if (fate === 'delete') return peerings.delete(peering)
     const isEnded = link.isTerminated || fate !== 'keep'
@@ -134,8 +135,7 @@ export class Links {
     if (sameContent(peering, { ...peering, ...patch })) return
     // The other change wakes the next pass, which decides again.
     const isStored = await peerings.change(peering, patch, { modifyIndex: peering.modifyIndex })
-    if (isStored && patch.state !== peering.state)
-      log.info('the state of a peering has changed', { peer: peering.name, state: patch.state })
+    if (isStored && patch.state && patch.state !== peering.state) link.noteState(patch.state)
   }
 
   #statusOf(peering: Peering, link: Link): PeeringPatch {
