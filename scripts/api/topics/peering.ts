@@ -1,5 +1,5 @@
 import { indexes } from '../from-record.ts'
-import { operation, type Topic } from '../operation.ts'
+import { operation, warnings, type Topic } from '../operation.ts'
 import {
   about,
   choice,
@@ -83,6 +83,7 @@ export const peerings: Topic = {
         ),
       }),
       returns: object({ PeeringToken: 'The secret to give to the peer.' }, 'The token.'),
+      headers: warnings,
       examples: [{ body: { PeerName: 'west' } }],
     }),
     operation('establishPeering', 'POST /v1/peering/establish', 'Establish a peering', {

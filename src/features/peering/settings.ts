@@ -1,4 +1,5 @@
 import { parseFlag } from '../../base/syntax/parse-flag.ts'
+import { oneAddress } from '../../config/addresses.ts'
 import { featureSettings } from '../../config/feature-settings.ts'
 import { setting } from '../../config/setting.ts'
 
@@ -23,13 +24,21 @@ export const peeringSettings = featureSettings({
         return isEnabled ?? false
       },
     }),
+    host: setting('addresses.peering', {
+      kind: 'text',
+      defaultMeans: 'bind_addr',
+      help: 'Address on which a server accepts peers',
+      example: '"0.0.0.0"',
+      only: 'servers',
+      convert: oneAddress,
+    }),
     port: setting('ports.peering', {
       kind: 'number',
       default: defaultPort,
       min: -1,
       max: 65_535,
       zeroIsDefault: true,
-      help: 'Port on `bind_addr` where a server accepts peers. It is open only while a peering needs it; -1 refuses tokens',
+      help: 'Port on `addresses.peering` where a server accepts peers. It is open only while a peering needs it; -1 refuses tokens',
       example: '8503',
       only: 'servers',
     }),

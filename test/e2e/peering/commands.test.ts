@@ -46,7 +46,9 @@ afterAll(async () => {
 test('two clusters peer, export in both directions, share a name, and part', async () => {
   await output(east, 'services export -name=db -consumer-peers=west')
   const token = await attempt(east, 'peering generate-token -name=west')
-  expect(token.stderr).toBe('These services will be exported to west: db\n')
+  expect(token.stderr).toMatch(
+    /^Warning: the peering port listens on 127\..*addresses\.peering\nThese services will be exported to west: db\n$/,
+  )
   await output(west, `peering establish -name=east -peering-token=${token.stdout.trim()}`)
   await output(west, 'services export -name=mail -consumer-peers=east')
   expect(await output(west, 'peering read -name=east')).toContain('Exports:\n    mail\n')

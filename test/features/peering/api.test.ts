@@ -4,6 +4,7 @@ import { createServer, type AddressInfo } from 'node:net'
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest'
 import { createRegistryApi } from '../../../src/api/registry-api.ts'
 import { bindFeatureRoutes } from '../../../src/api/routing/route.ts'
+import { warningsHeader, warningsIn } from '../../../src/base/warnings-header.ts'
 import * as handlers from '../../../src/features/peering/api/handlers.ts'
 import { refusingOlderAgents } from '../../../src/features/peering/api/older-agents.ts'
 import { decodeToken } from '../../../src/features/peering/core/token.ts'
@@ -99,6 +100,23 @@ test('a token for an existing peering keeps its certificate, replaces its secret
   expect(text).toContain('"State":"PENDING"')
   for (const secret of [second.secret, tokenHash, privateKey.slice(30, 60)])
     expect(text).not.toContain(secret)
+})
+
+test.each([
+  ['10.0.0.4', 1, ['a:1'], []],
+  ['10.0.0.4', 3, [], []],
+  ['10.0.0.4', 3, ['a:1', 'a:2'], []],
+  ['10.0.0.4', 3, ['a:1'], ['a:1 stands for 3 servers']],
+  ['127.0.0.1', 1, ['a:1'], ['set addresses.peering']],
+])('a token at %s, for %i servers and %j, warns of %j', async (host, length, external, warnings) => {
+  const { leader, send } = world({ flags: [`-bind=${host}`] })
+  const view = leader.registry.raft()
+  leader.registry.raft = () => ({ ...view, servers: Array.from({ length }, () => view.servers[0]!) })
+  const { headers } = await send('POST /v1/peering/token', {
+    PeerName: 'east',
+    ServerExternalAddresses: external,
+  })
+  expect(warningsIn(headers[warningsHeader])).toEqual(warnings.map((each) => expect.stringContaining(each)))
 })
 
 /** The token of a peer on loopback, which runs `meanwhile` and then gives any caller the secret `new`. */

@@ -4,12 +4,12 @@ import { failure } from '../../../src/base/failure.ts'
 import { Dialer } from '../../../src/features/peering/link/dialer.ts'
 import { Session } from '../../../src/features/peering/link/session.ts'
 import { Channel } from '../../../src/features/peering/protocol/channel.ts'
-import { methods } from '../../../src/features/peering/protocol/messages.ts'
+import { encode, methods, resourceTypes } from '../../../src/features/peering/protocol/messages.ts'
 import { notLeader, PeerError } from '../../../src/features/peering/protocol/peer-error.ts'
 import type { PeeringPatch } from '../../../src/features/peering/state/peerings.ts'
 import { roleOf, type DialerRole } from '../../../src/features/peering/state/peerings.ts'
 import type { CallTarget } from '../../../src/features/peering/transport/transport.ts'
-import { list } from './far-side.ts'
+import { list, resource } from './far-side.ts'
 import { asDialer, Leader, withoutDialing, type FarEnd } from './world.ts'
 
 /** A promise delays the connection. Addresses without an answer have a closed port. */
@@ -33,6 +33,11 @@ async function dialing(
     clock,
     leaderAddresses: () => hub.leaderAddresses(),
     newStream: (channel, address) => new Session({ link, channel, address }, namespace.sessionPorts),
+    async lookup(host) {
+      if (host === 'all') return ['10.9.0.1', 'fd00::2', '10.9.0.3']
+      if (host === 'one') return ['10.9.0.9']
+      throw new Error('ENOTFOUND')
+    },
     async connect(target, { address }) {
       attempts.push({ address, atMs: clock.nowMs(), target })
       const answer = await (answers[address] ?? new PeerError('closed-port', 'cannot connect'))
@@ -100,6 +105,89 @@ test.each<[string, PeeringPatch, Record<string, Answer>, string[]]>([
 ])('a round dials %s', async (_, patch, answers, expected) => {
   const { tried } = await dialing({ addresses: ['a:1', 'b:1'], ...patch }, answers)
   expect(tried()).toEqual(expected)
+})
+
+test.each([
+  [
+    ['all:1', 'b:1'],
+    ['all:1', 'b:1', '10.9.0.1:1', '[fd00::2]:1', '10.9.0.3:1'],
+  ],
+  [
+    ['all:1', '10.9.0.3:1'],
+    ['all:1', '10.9.0.3:1', '10.9.0.1:1', '[fd00::2]:1'],
+  ],
+  [['one:1'], ['one:1']],
+])('with the names %j, a round dials %j', async (manualAddresses, expected) => {
+  const { tried } = await dialing({ manualAddresses }, { 'all:1': notLeader() })
+  expect(tried()).toEqual(expected)
+})
+
+test('a silent address delays the next by half a second, and its late failure is reported', async () => {
+  const silence = Promise.withResolvers<PeerError>()
+  const { leader, link, attempts } = await dialing({ addresses: ['a:1', 'b:1'] }, { 'a:1': silence.promise })
+  await leader.pass(700, 25)
+  expect(attempts.map(({ address, atMs }) => `${address} at ${atMs}`)).toEqual([
+    'a:1 at 0',
+    'b:1 at 500',
+    'b:1 at 625',
+  ])
+  silence.resolve(new PeerError('certificate', 'late'))
+  await leader.pass(0)
+  expect(link.lastError).toMatch(/^a:1: late/)
+})
+
+test('an address that always takes two seconds gets the stream at its second connection', async () => {
+  const leader = new Leader(withoutDialing)
+  const answers = {
+    get 'a:1'() {
+      return new Promise((resolve) => leader.clock.after(2_000, () => resolve('accepts')))
+    },
+  }
+  const { far, tried } = await dialing({ addresses: ['a:1'] }, answers, leader)
+  await leader.pass(2_000, 100)
+  expect([far().received, far().status?.code]).toEqual([[], 0])
+  await leader.pass(3_000, 100)
+  await far().send(list())
+  expect([leader.peering().state, tried()]).toEqual(['ACTIVE', ['a:1', 'a:1']])
+})
+
+/** The peer lists each of `updates` in turn, and then its server at `a:1` stops leading. */
+async function afterUpdates(updates: string[][], earlier: Record<string, Answer>) {
+  const answers: Record<string, Answer> = { ...earlier, 'a:1': 'accepts' }
+  const dialer = await dialing({ addresses: ['a:1'] }, answers)
+  for (const names of updates) {
+    await dialer.far().send(resource(resourceTypes.addresses, '', encode('Names', { names })))
+    await dialer.leader.pass(3_000)
+  }
+  answers['a:1'] = notLeader()
+  dialer.attempts.length = 0
+  await dialer.far().hangUp()
+  return dialer
+}
+
+test('it finds a leader that the last update omitted', async () => {
+  const { leader, far, tried } = await afterUpdates([['a:1', 'b:1'], ['a:1']], { 'b:1': 'accepts' })
+  await leader.pass(500, 100)
+  await far().send(list())
+  expect([leader.peering().state, leader.peering().addresses, tried().at(-1)]).toEqual([
+    'ACTIVE',
+    ['a:1'],
+    'b:1',
+  ])
+})
+
+test('earlier addresses neither delay the others, nor explain the failure', async () => {
+  const earlier = { 'b:1': new Promise(() => {}), 'c:1': new PeerError('certificate', 'wrong') }
+  const { leader, link, tried } = await afterUpdates([['a:1', 'b:1', 'c:1'], ['a:1']], earlier)
+  await leader.pass(200, 100)
+  expect(tried().filter((address) => address !== 'c:1')).toEqual(['b:1', 'a:1', 'a:1', 'a:1'])
+  expect(link.lastError).toMatch(/^a:1: this server is not the leader.*-server-external-addresses/)
+})
+
+test('it keeps the sixteen newest of the earlier addresses', async () => {
+  const many = Array.from({ length: 16 }, (_, at) => `c:${at + 1}`)
+  const { link } = await afterUpdates([['a:1', 'b:1'], ['a:1', ...many], ['a:1']], {})
+  expect(link.earlierAddresses).toEqual(many)
 })
 
 test('it follows the hint with which a follower ends the call', async () => {

@@ -1,5 +1,6 @@
 /** How `establish` spends a token. */
 import { expect, test } from 'vitest'
+import type { Lookup } from '../../../src/base/dial/lookup.ts'
 import { pause } from '../../../src/base/pause.ts'
 import type { Token } from '../../../src/features/peering/core/token.ts'
 import type { Connect } from '../../../src/features/peering/link/connect.ts'
@@ -17,6 +18,8 @@ const unreachable = Symbol('fails after 5 s')
 
 const route = { serverName: 'far.name', roots: ['root'] }
 const token = { ...route, manualAddresses: [], peerId: 'far-id', secret: 'the-token', datacenter: 'far' }
+
+const lookup: Lookup = async (host) => (host === 'all' ? ['10.9.0.1', '10.9.0.2'] : ['10.9.0.9'])
 
 async function exchange(
   addresses: string[],
@@ -43,10 +46,11 @@ async function exchange(
     return new Channel(call)
   }
   let outcome: unknown
-  void exchangeSecret({ ...token, addresses, ...fields }, clock, connect).then(
+  void exchangeSecret({ ...token, addresses, ...fields }, clock, { connect, lookup }).then(
     (secret) => (outcome = secret),
     (error: unknown) => (outcome = error),
   )
+  await leader.pass(0)
   await clock.advanceUntil(() => outcome !== undefined)
   return { outcome, tried, ends, seconds: Math.floor((clock.nowMs() - beganMs) / 1_000) }
 }
@@ -61,6 +65,13 @@ test('the first server that replies gives the secret, and each call is closed', 
   ])
   const request = decode('SecretRequest', await ends[1]!.channel.receive(4_096))
   expect(request).toEqual({ peerId: 'far-id', tokenSecret: 'the-token' })
+})
+
+test('a name whose first server is a follower is tried at each of its addresses', async () => {
+  const { outcome, tried } = await exchange(['all:1'], (address) =>
+    address === '10.9.0.2:1' ? 'new' : { code: 9, text: '' },
+  )
+  expect([outcome, tried]).toEqual(['new', ['all:1', '10.9.0.1:1', '10.9.0.2:1']])
 })
 
 test('manual addresses replace the others', async () => {
@@ -87,6 +98,7 @@ test('it waits out an election at the peer', async () => {
 
 test.each<[string, Answer | undefined, string, number]>([
   ['a closed port', undefined, 'the port is closed', 5],
+  ['NAT', unreachable, '-server-external-addresses', 6],
   ['silence', silent, 'no reply within 10 s', 12],
   ['an empty secret', '', 'no usable secret', 5],
   ['a long secret', 'x'.repeat(257), 'no usable secret', 5],

@@ -78,6 +78,58 @@ test("each server's address has the port of its tag, and one without a port has 
   ])
 })
 
+test.each([
+  ['-advertise-wan=198.51.100.4', [{ peering_wan: '198.51.100.4' }]],
+  ['-hcl=addresses { peering = "10.1.0.4" }', [{ peering_host: '10.1.0.4' }]],
+  ['-hcl=addresses { peering = "0.0.0.0" }', []],
+])('with %s, a server publishes %j', (flag, expected) => {
+  const { hub, namespace } = new Leader(flag)
+  const published: object[] = []
+  const pool = {
+    self: () => ({ status: 'alive', tags: {} }),
+    setTags: (tags: object) => published.push(tags),
+  }
+  onTestFinished(hub.add(namespace, pool as unknown as GossipPool))
+  expect(published).toEqual(expected)
+})
+
+test('WAN addresses follow all others, up to 64, and a server with its own address is dialed there', () => {
+  const { hub, namespace, registry } = new Leader()
+  const tagsOf = (node: string) => ({
+    peering_wan: `198.51.100.${node}`,
+    ...(node === '0' && { peering_host: '10.1.0.0' }),
+  })
+  onTestFinished(
+    hub.add(namespace, {
+      ...lonePool,
+      member: (node: string) => ({ tags: tagsOf(node) }),
+    } as unknown as GossipPool),
+  )
+  const view = registry.raft()
+  const addressesWith = (length: number) => {
+    const servers = Array.from({ length }, (_, at) => ({
+      ...view.servers[0]!,
+      node: `${at}`,
+      address: `10.0.0.${at}:8300`,
+    }))
+    registry.raft = () => ({ ...view, servers })
+    return hub.addresses()
+  }
+  expect(addressesWith(2)).toEqual([
+    '10.1.0.0:8303',
+    '10.0.0.1:8303',
+    '198.51.100.0:8303',
+    '198.51.100.1:8303',
+  ])
+  expect(addressesWith(40).slice(63)).toEqual(['198.51.100.23:8303'])
+})
+
+test('addresses.peering moves the port away from bind_addr', async () => {
+  const leader = new Leader('-bind=10.0.0.4', `-hcl=addresses { peering = "${host}" }`).accept()
+  onTestFinished(leader.hub.add(leader.namespace, lonePool))
+  expect(await isOpen()).toBe(true)
+})
+
 test('the limit counts all namespaces, and a creation only while it runs', async () => {
   const [leader, dev] = [new Leader().accept(), new Leader()]
   leader.ports.namespaces.others = () => new Map([['dev', dev.registry]])

@@ -37,11 +37,15 @@ export const generateToken = agentCommand({
     const PeerName = required('name', flags.name)
     const isJson = wantsJson(flags)
     const addresses = flags['server-external-addresses']
-    const PeeringToken = await createToken(api, {
-      PeerName,
-      ...metaOf(flags.meta),
-      ...(addresses && { ServerExternalAddresses: commaSeparated('server-external-addresses', addresses) }),
-    })
+    const PeeringToken = await createToken(
+      api,
+      {
+        PeerName,
+        ...metaOf(flags.meta),
+        ...(addresses && { ServerExternalAddresses: commaSeparated('server-external-addresses', addresses) }),
+      },
+      cli,
+    )
     cli.print(`${isJson ? JSON.stringify({ PeeringToken }) : PeeringToken}\n`)
     await printExports(api, cli, PeerName)
     await warnOfOlderAgents(api, cli)

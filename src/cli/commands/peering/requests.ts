@@ -10,6 +10,7 @@ import { CliError } from '../../cli-error.ts'
 import type { CliEnvironment } from '../../environment.ts'
 import { isMarkedFiltered } from '../../keys.ts'
 import { inNamespace } from '../../namespaces.ts'
+import { printWarnings } from '../../warnings.ts'
 
 const peeringPath = (name: string): string => `/v1/peering/${encodeURIComponent(name)}`
 
@@ -46,9 +47,15 @@ export async function readPeering(api: AgentApi, name: string, cli?: CliEnvironm
   return found
 }
 
-export async function createToken(api: AgentApi, request: PeeringTokenRequest): Promise<string> {
-  const { body } = await api.send('POST', '/v1/peering/token', { body: JSON.stringify(request) })
-  return api.read<{ readonly PeeringToken: string }>(body).PeeringToken
+/** A token for another cluster comes with `cli`, which is warned if that may not reach this one. */
+export async function createToken(
+  api: AgentApi,
+  request: PeeringTokenRequest,
+  cli?: CliEnvironment,
+): Promise<string> {
+  const response = await api.send('POST', '/v1/peering/token', { body: JSON.stringify(request) })
+  if (cli) printWarnings(cli, response)
+  return api.read<{ readonly PeeringToken: string }>(response.body).PeeringToken
 }
 
 export async function useToken(api: AgentApi, request: EstablishPeeringRequest): Promise<void> {

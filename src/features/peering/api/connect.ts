@@ -1,8 +1,9 @@
 /** Creates peerings: the acceptor issues a token, and the dialer uses it. */
 import type { Call } from '../../../api/call.ts'
-import { jsonReply } from '../../../api/replies.ts'
+import { jsonReply, withWarnings } from '../../../api/replies.ts'
 import { badRequest, failure } from '../../../base/failure.ts'
 import { newKeyPair } from '../../../base/tls/keys.ts'
+import { isLoopback } from '../../../config/addresses.ts'
 import type { ApiReply } from '../../../ports/request.ts'
 import { decodeBody, each, ignored, onlyDefault } from '../../../records/decode.ts'
 import { field, record } from '../../../records/record.ts'
@@ -97,7 +98,22 @@ export async function createToken(context: PeeringContext, call: Call): Promise<
     secret,
     datacenter: registry.datacenter,
   })
-  return { ...jsonReply({ PeeringToken: token }), appliedIndex: index as number }
+  const reply = withWarnings(jsonReply({ PeeringToken: token }), reachWarnings(hub, external))
+  return { ...reply, appliedIndex: index as number }
+}
+
+/** Both set-ups can be right, on one machine or with a load balancer, so neither is refused. */
+function reachWarnings(
+  { host, serverCount }: PeeringContext['hub'],
+  external: readonly string[],
+): readonly string[] {
+  return [
+    isLoopback(host) &&
+      `the peering port listens on ${host}, which no other host or container can reach; for such a peer, set addresses.peering`,
+    new Set(external).size === 1 &&
+      serverCount > 1 &&
+      `${external[0]} stands for ${serverCount} servers, and only their leader accepts peers; unless it is a load balancer or a name for all of them, list each server in -server-external-addresses`,
+  ].filter((each) => each !== false)
 }
 
 function requireAddresses(external: readonly string[]): void {

@@ -8,7 +8,10 @@ export interface PeeringContext extends RegistryContext {
   readonly peerings: Pick<PeeringStore, 'all' | 'get' | 'exportsOf'>
   readonly links: Pick<Links, 'linkOf'>
   readonly diagnosis: Pick<Diagnosis, 'causeOf'>
-  readonly hub: Pick<Hub, 'isEnabled' | 'port' | 'count' | 'withinLimit' | 'addresses'>
+  readonly hub: Pick<
+    Hub,
+    'isEnabled' | 'host' | 'port' | 'serverCount' | 'count' | 'withinLimit' | 'addresses'
+  >
 }
 
 export interface ExportsContext extends RegistryContext {

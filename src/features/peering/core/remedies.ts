@@ -2,12 +2,13 @@
 import { causes, type Cause, type PeerError } from '../protocol/peer-error.ts'
 
 const newToken = "run 'peering generate-token' at the peer, and 'peering establish' here"
+const behindNat = 'behind NAT, the token needs -server-external-addresses'
 
 const remedies: Readonly<Record<Cause, string>> = {
-  unreachable: 'check the route to that address, and that firewalls allow its port',
-  'closed-port': `the port is closed, so the peer's servers are down or were replaced, or have deleted the peering, or a firewall blocks it; if they will not return, ${newToken}`,
+  unreachable: `check the route to that address, and that firewalls allow its port; ${behindNat}`,
+  'closed-port': `the port is closed, so the peer's servers are down or were replaced, or have deleted the peering, or a firewall blocks it; ${behindNat}; if they will not return, ${newToken}`,
   'not-leader':
-    'none of these servers leads the peer; check its leader, and that its addresses include all servers',
+    'none of these servers leads the peer; check its leader, and that its addresses, or -server-external-addresses, include all servers',
   ended: 'it is dialed again every few seconds',
   'unknown-peering': `the peer has deleted this peering, or was restored from a backup; ${newToken}`,
   certificate: `another server or a proxy answers at that address, or the peer has replaced its CA; check the address, or ${newToken}`,

@@ -1,5 +1,6 @@
 /** Keeps one link connected. In each round, it dials the servers of the peer in turn, until one of them leads. */
 import type { Clock } from '../../../base/clock.ts'
+import type { Lookup } from '../../../base/dial/lookup.ts'
 import { pause } from '../../../base/pause.ts'
 import type { Registry } from '../../../ports/registry.ts'
 import { explainFailures } from '../core/remedies.ts'
@@ -10,18 +11,29 @@ import { leaderHintIn, success, withoutSecret, type PeerError } from '../protoco
 import type { DialerRole, Peering } from '../state/peerings.ts'
 import { roundDelayMs, type Connect } from './connect.ts'
 import type { Link, Stream } from './link.ts'
+import { withResolvedNames } from './names.ts'
+import { SlowAddresses } from './slow-addresses.ts'
 
 /** A stream that ends sooner does not end the backoff. */
 const stableStreamMs = 5_000
+/** How long an address has to connect, before the next one gets its turn. */
+const listedWaitMs = 500
+
+/** Whether the peer names an address now, or has done so before. */
+type Source = 'listed' | 'earlier'
 
 export interface DialerParts {
-  readonly link: Pick<Link, 'life' | 'record' | 'isTerminated' | 'run' | 'noteFailure' | 'logFailure'>
+  readonly link: Pick<
+    Link,
+    'life' | 'record' | 'isTerminated' | 'earlierAddresses' | 'run' | 'noteFailure' | 'logFailure'
+  >
   readonly role: DialerRole
   readonly registry: Pick<Registry, 'datacenter' | 'readBarrier'>
   readonly clock: Clock
   /** Of our own datacenter. */
   readonly leaderAddresses: () => readonly string[]
   readonly connect: Connect
+  readonly lookup: Lookup
   readonly newStream: (channel: Channel, address: string) => Stream
 }
 
@@ -35,10 +47,12 @@ export class Dialer {
   readonly #parts: DialerParts
   /** The last one at each address, since the last stream. */
   readonly #failures = new Map<string, PeerError>()
+  readonly #slow: SlowAddresses
   #outageSinceMs: number
 
   constructor(parts: DialerParts) {
     this.#parts = parts
+    this.#slow = new SlowAddresses(parts.clock, (address) => this.#connect(address))
     this.#outageSinceMs = parts.clock.nowMs()
   }
 
@@ -64,17 +78,29 @@ export class Dialer {
 
   async #round(): Promise<void> {
     const peering = this.#peering()
-    const addresses = new Set(this.#addressesOf(peering))
-    for (const address of this.#failures.keys()) if (!addresses.has(address)) this.#failures.delete(address)
-    let unknownLeader: string | undefined
-    for (const address of addresses) {
-      if (this.#isOver()) return
-      const hint = leaderHintIn(await this.#attempt(address))
-      if (hint && isAddress(hint) && !addresses.has(hint)) unknownLeader ??= hint
+    const tried = new Set<string>()
+    const hints = new Set<string>()
+    const attempt = async (address: string, source: Source): Promise<void> => {
+      if (this.#isOver() || tried.has(address)) return
+      tried.add(address)
+      const error = await this.#attempt(address, source)
+      const hint = error && leaderHintIn(error)
+      if (hint && isAddress(hint)) hints.add(hint)
     }
-    // The leader may have joined while the link was down. Only its stream would bring us its address.
-    const followsHints = peering.manualAddresses.length === 0
-    if (unknownLeader && followsHints && !this.#isOver()) await this.#attempt(unknownLeader)
+    for await (const address of withResolvedNames(this.#addressesOf(peering), this.#parts)) {
+      await attempt(address, 'listed')
+      if (this.#isOver()) return
+    }
+    if (peering.manualAddresses.length === 0) {
+      // The leader may have joined while the link was down. Only its stream would bring us its address.
+      const unknownLeader = hints.values().find((hint) => !tried.has(hint))
+      if (unknownLeader) await attempt(unknownLeader, 'listed')
+      // Consul lists only its healthy servers. One that was down at the last update may have returned, and lead.
+      for (const address of this.#parts.link.earlierAddresses) await attempt(address, 'earlier')
+    }
+    this.#slow.keepOnly(tried)
+    for (const address of this.#failures.keys()) if (!tried.has(address)) this.#failures.delete(address)
+    this.#explain()
   }
 
   /** A namespace of our own datacenter stays reachable although all servers have been replaced, or got new addresses. */
@@ -83,29 +109,49 @@ export class Dialer {
     return addressesOf({ ...peering, addresses })
   }
 
-  /** Resolves with the reason why there is no stream at this address, or no longer. */
-  async #attempt(address: string): Promise<PeerError> {
-    const { link, role, clock } = this.#parts
-    const outcome = await this.#runStream(address)
-    const error = withoutSecret(outcome.error, role.secret)
+  /** Resolves with the reason why there is no stream at this address, or no longer. Undefined if that is not known yet. */
+  async #attempt(address: string, source: Source): Promise<PeerError | undefined> {
+    const outcome = await this.#runStream(address, source)
+    if (!outcome) return undefined
     if (outcome.lastedMs !== undefined) this.#failures.clear()
-    if ((outcome.lastedMs ?? 0) >= stableStreamMs) this.#outageSinceMs = clock.nowMs()
+    if ((outcome.lastedMs ?? 0) >= stableStreamMs) this.#outageSinceMs = this.#parts.clock.nowMs()
+    return this.#noteFailure(address, outcome.error)
+  }
+
+  #noteFailure(address: string, cause: unknown): PeerError {
+    const error = withoutSecret(cause, this.#parts.role.secret)
     this.#failures.set(address, error)
-    link.noteFailure(explainFailures(this.#failures))
+    this.#explain()
     return error
   }
 
-  async #runStream(address: string): Promise<Outcome> {
-    const { link, role, registry, clock, connect, newStream } = this.#parts
+  #explain(): void {
+    if (this.#failures.size > 0) this.#parts.link.noteFailure(explainFailures(this.#failures))
+  }
+
+  #connect(address: string): Promise<Channel> {
+    const { link, role, clock, connect } = this.#parts
     const target = { serverName: role.serverName, roots: this.#peering().roots, method: methods.stream }
-    let channel: Channel
+    return connect(target, { address, clock, life: link.life })
+  }
+
+  async #runStream(address: string, source: Source): Promise<Outcome | undefined> {
+    const { link, role, registry, newStream } = this.#parts
+    let channel: Channel | undefined
     try {
       // A deposed leader's stream would replace that of its successor.
       await registry.readBarrier('default')
-      channel = await connect(target, { address, clock, life: link.life })
+      channel = await this.#slow.connect(
+        address,
+        // An earlier address may belong to a stranger by now, whose certificate explains nothing.
+        source === 'earlier'
+          ? { waitMs: 0, onLateFailure() {} }
+          : { waitMs: listedWaitMs, onLateFailure: (error) => this.#noteFailure(address, error) },
+      )
     } catch (error) {
       return { error }
     }
+    if (!channel) return undefined
     // No `await` from here to `run`, which must not get a link that has closed meanwhile.
     if (link.life.cancelled) {
       channel.call.close(success)

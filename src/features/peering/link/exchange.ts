@@ -1,6 +1,7 @@
 /** Spends a token for the secret of the stream. */
 import { Cancellation } from '../../../base/cancellation.ts'
 import type { Clock } from '../../../base/clock.ts'
+import { lookup as lookupName, type Lookup } from '../../../base/dial/lookup.ts'
 import { failure } from '../../../base/failure.ts'
 import { pause } from '../../../base/pause.ts'
 import { withTimeout } from '../../../base/timeout.ts'
@@ -10,6 +11,7 @@ import { strangerBytesMax, type Channel } from '../protocol/channel.ts'
 import { decode, encode, methods } from '../protocol/messages.ts'
 import { PeerError, success, withoutSecret } from '../protocol/peer-error.ts'
 import { connect as connectToPeer, roundDelayMs, type Connect } from './connect.ts'
+import { withResolvedNames } from './names.ts'
 
 /** An acceptor may first wait for an election. */
 const replyMs = 10_000
@@ -21,14 +23,17 @@ const exchangeMsMax = 30_000
 export async function exchangeSecret(
   token: Token,
   clock: Clock,
-  connect: Connect = connectToPeer,
+  { connect, lookup }: { readonly connect: Connect; readonly lookup: Lookup } = {
+    connect: connectToPeer,
+    lookup: lookupName,
+  },
 ): Promise<string> {
   const target = { serverName: token.serverName, roots: token.roots, method: methods.exchange }
   const failures = new Map<string, PeerError>()
   const beganMs = clock.nowMs()
   const life = new Cancellation()
   do {
-    for (const address of addressesOf(token)) {
+    for await (const address of withResolvedNames(addressesOf(token), { lookup, clock })) {
       if (clock.nowMs() - beganMs > exchangeMsMax) break
       try {
         return await requestSecret(await connect(target, { address, clock, life }), token, clock)

@@ -7,7 +7,7 @@ import { formatAddress, parseAddress, type Address } from '../../../base/net/add
 import type { Stop } from '../../../base/stop.ts'
 import type { GossipPool } from '../../../gossip/index.ts'
 import type { Namespaces } from '../../../ports/namespaces.ts'
-import { serverNameOf } from '../core/token.ts'
+import { addressesMax, serverNameOf } from '../core/token.ts'
 import { defaultPort } from '../settings.ts'
 import { roleOf } from '../state/peerings.ts'
 import type { AcceptingNamespace, AcceptorPorts, Callee } from './acceptor.ts'
@@ -15,8 +15,8 @@ import { Listener } from './listener.ts'
 import { countPeerings } from './pairs.ts'
 import type { PeeringStore } from './store.ts'
 
-/** Only a server with another port than the default has this gossip tag. */
-const portTag = 'peering_port'
+/** A server has each of these gossip tags only if its value is not the default. */
+const tags = { port: 'peering_port', host: 'peering_host', wanHost: 'peering_wan' } as const
 const peeringsMax = 256
 
 export interface ServedNamespace extends AcceptingNamespace {
@@ -27,6 +27,10 @@ interface HubParts {
   readonly isEnabled: boolean
   /** Where it listens. */
   readonly address: Address
+  /** Set if it listens on one address of its own, instead of that of Raft. */
+  readonly ownHost: string | undefined
+  /** Undefined if that is the address of Raft too. */
+  readonly wanHost: string | undefined
   readonly namespaces: Pick<Namespaces, 'root' | 'others'>
   readonly clock: Clock
   readonly refusals: AcceptorPorts['refusals']
@@ -34,18 +38,27 @@ interface HubParts {
 
 export class Hub implements AcceptorPorts {
   readonly isEnabled: boolean
+  /** Where it listens. */
+  readonly host: string
   /** -1 if this server accepts no peers. */
   readonly port: number
   readonly refusals: AcceptorPorts['refusals']
   readonly #namespaces: HubParts['namespaces']
   readonly #listener: Listener
+  readonly #ownTags: Readonly<Record<string, string | undefined>>
   readonly #served = new Set<ServedNamespace>()
   #pool: GossipPool | undefined
   #creating = 0
 
-  constructor({ isEnabled, address, namespaces, clock, refusals }: HubParts) {
+  constructor({ isEnabled, address, ownHost, wanHost, namespaces, clock, refusals }: HubParts) {
     this.isEnabled = isEnabled
+    this.host = address.host
     this.port = address.port
+    this.#ownTags = {
+      [tags.port]: address.port === defaultPort ? undefined : String(address.port),
+      [tags.host]: ownHost,
+      [tags.wanHost]: wanHost,
+    }
     this.refusals = refusals
     this.#namespaces = namespaces
     this.#listener = new Listener({
@@ -70,7 +83,7 @@ export class Hub implements AcceptorPorts {
   /** Accepts the peers of a namespace, until the returned function is called. */
   add(namespace: ServedNamespace, pool: GossipPool): Stop {
     this.#pool = pool
-    if (this.port !== defaultPort) publishTag(pool, portTag, String(this.port))
+    for (const [tag, value] of Object.entries(this.#ownTags)) if (value) publishTag(pool, tag, value)
     let unwatch: Stop
     const follow = (): void => {
       unwatch = namespace.peerings.watch(follow)
@@ -108,9 +121,16 @@ export class Hub implements AcceptorPorts {
     return this.#callees().find(({ peering }) => serverNameOf(peering.id) === serverName)
   }
 
-  /** Where peers reach the servers of this datacenter. */
+  /** Where peers reach the servers of this datacenter. Older dialers wait for each in turn, so the WAN addresses come last. */
   addresses(): readonly string[] {
-    return this.#namespaces.root.raft().servers.flatMap((server) => this.#addressesOf(server))
+    const { servers } = this.#namespaces.root.raft()
+    const lan = servers.flatMap((server) => this.#addressesOf(server))
+    const wan = servers.flatMap(({ node }) => this.#addressAt(node, this.#tagOf(node, tags.wanHost)))
+    return [...new Set([...lan, ...wan])].slice(0, addressesMax)
+  }
+
+  get serverCount(): number {
+    return this.#namespaces.root.raft().servers.length
   }
 
   /** Empty while there is no leader. */
@@ -120,9 +140,16 @@ export class Hub implements AcceptorPorts {
   }
 
   #addressesOf({ node, address }: { readonly node: string; readonly address: string }): readonly string[] {
-    const port = Number(this.#pool?.member(node)?.tags[portTag] ?? defaultPort)
-    const host = parseAddress(address, 0)?.host
+    return this.#addressAt(node, this.#tagOf(node, tags.host) ?? parseAddress(address, 0)?.host)
+  }
+
+  #addressAt(node: string, host: string | undefined): readonly string[] {
+    const port = Number(this.#tagOf(node, tags.port) ?? defaultPort)
     return host && port > 0 ? [formatAddress({ host, port })] : []
+  }
+
+  #tagOf(node: string, tag: string): string | undefined {
+    return this.#pool?.member(node)?.tags[tag]
   }
 
   *#callees(): Generator<Callee> {

@@ -31,6 +31,8 @@ export interface Stream extends StreamStatus {
   terminate(): void
 }
 
+const earlierAddressesMax = 16
+
 export type Traffic = 'heartbeat' | 'receive' | 'send'
 
 interface LinkParts {
@@ -52,6 +54,7 @@ export class Link {
   #stream: Stream | undefined
   #isTerminated = false
   #pairedNamespace: string | undefined
+  #earlierAddresses: readonly string[] = []
   #lastError: string | undefined
   #lastProblems: readonly string[] = []
   /** Since when each shared name has had no usable instance, by the monotonic clock. */
@@ -74,6 +77,11 @@ export class Link {
   /** See `Peering`. Undefined until a stream has proven the secret. */
   get pairedNamespace(): string | undefined {
     return this.#pairedNamespace
+  }
+
+  /** Those that the peer has dropped from its list, the newest first. */
+  get earlierAddresses(): readonly string[] {
+    return this.#earlierAddresses
   }
 
   /** Why there is no stream, with the remedy. */
@@ -112,6 +120,11 @@ export class Link {
 
   noteTraffic(traffic: Traffic): void {
     this.#lastTrafficMs.set(traffic, this.#parts.wallNowMs())
+  }
+
+  noteDroppedAddresses(addresses: readonly string[]): void {
+    const all = new Set([...addresses, ...this.#earlierAddresses])
+    this.#earlierAddresses = [...all].slice(0, earlierAddressesMax)
   }
 
   noteTerminated(): void {

@@ -50,7 +50,7 @@ export class Listener {
     server.on('error', ({ message }) => {
       // A failure to accept one connection leaves the port open.
       if (server.listening || this.#server !== server) return
-      this.#problem = `cannot listen for peers on ${formatAddress(address)}: ${message}; free the port, or change ports.peering`
+      this.#problem = `cannot listen for peers on ${formatAddress(address)}: ${message}; free the port, or change ports.peering or addresses.peering`
       this.#cancelRetry = clock.after(retryMs, () => {
         this.#server = undefined
         this.open()

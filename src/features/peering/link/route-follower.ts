@@ -11,11 +11,13 @@ const pauseMs = 1_000
 
 export class RouteFollower {
   readonly #record: LinkRecord
+  readonly #onDropped: (addresses: readonly string[]) => void
   #roots: readonly string[] = []
   #addresses: readonly string[] = []
   #wake = (): void => {}
 
-  constructor(record: LinkRecord) {
+  constructor(record: LinkRecord, onDropped: (addresses: readonly string[]) => void) {
+    this.#onDropped = onDropped
     this.#record = record
   }
 
@@ -46,6 +48,8 @@ export class RouteFollower {
       ...(addresses.length > 0 && areAddresses(addresses) && { addresses }),
     }
     const stored = this.#record.current()
-    if (stored && !sameContent(stored, { ...stored, ...patch })) await this.#record.change(patch)
+    if (!stored || sameContent(stored, { ...stored, ...patch })) return
+    if (patch.addresses) this.#onDropped(stored.addresses.filter((each) => !addresses.includes(each)))
+    await this.#record.change(patch)
   }
 }

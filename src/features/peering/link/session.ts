@@ -31,7 +31,10 @@ const nonceLengthMax = 256
 export type SessionPorts = ImporterPorts & ExporterPorts
 
 interface SessionParts {
-  readonly link: Pick<Link, 'record' | 'noteAccepted' | 'noteTraffic' | 'noteTerminated' | 'release'>
+  readonly link: Pick<
+    Link,
+    'record' | 'noteAccepted' | 'noteTraffic' | 'noteDroppedAddresses' | 'noteTerminated' | 'release'
+  >
   readonly channel: Channel
   readonly address: string
 }
@@ -60,7 +63,9 @@ export class Session implements Stream {
     this.#parts = parts
     this.#clock = ports.clock
     this.#subscriptions = isDialer ? [service, list, roots, addresses] : [service, list]
-    this.#route = isDialer ? new RouteFollower(record) : undefined
+    this.#route = isDialer
+      ? new RouteFollower(record, (dropped) => link.noteDroppedAddresses(dropped))
+      : undefined
     this.#lastBytesAtMs = this.#clock.nowMs()
     this.#importer = new Importer({ ...ports, record, fail: (error) => this.end(error) })
     this.#exporter = new Exporter({

@@ -1,4 +1,6 @@
 /** Puts the parts of this directory together. Nothing else here sees the ports of the server. */
+import { lookup } from '../../../base/dial/lookup.ts'
+import { isAnyAddress } from '../../../base/net/address.ts'
 import { settingsOf } from '../../../config/feature-settings.ts'
 import { Refusals } from '../../../rpc/refusals.ts'
 import type { ServerPorts } from '../../feature.ts'
@@ -22,10 +24,12 @@ export interface NamespaceLinks extends ServedNamespace {
 
 /** The ports are those of `default`. */
 export function openHub({ config, namespaces, conditions, tools }: ServerPorts): Hub {
-  const { isEnabled, port } = settingsOf(config, peeringSettings)
+  const { isEnabled, host, port } = settingsOf(config, peeringSettings)
   const hub = new Hub({
     isEnabled,
-    address: { host: config.bindHost, port },
+    address: { host: host ?? config.bindHost, port },
+    ownHost: host === undefined || isAnyAddress(host) ? undefined : host,
+    wanHost: config.advertiseWanHost === config.advertiseHost ? undefined : config.advertiseWanHost,
     namespaces,
     clock: tools.clock,
     refusals: new Refusals(tools.log, 'the peering port'),
@@ -61,6 +65,7 @@ export function openLinks(
       registry,
       clock,
       connect,
+      lookup,
       leaderAddresses: () => hub.leaderAddresses(),
       newStream: (channel, address) => new Session({ link, channel, address }, sessionPorts),
     }).run()
