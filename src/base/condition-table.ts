@@ -400,6 +400,10 @@ export const conditionTable = {
   ),
 
   // Peering
+  'peering-contested': action(
+    'Two clusters dial with the secret of one peering, so one is a copy of the other. The first keeps the stream, even if it is the copy',
+    'Stop the copy, or give the real peer a new token',
+  ),
   'peering-down': action(
     'A peering has had no working stream for a minute, was deleted by the peer, or was restored without its secrets. Its imports keep their last health status',
     'Run `proconsul peering read -name=NAME`, which shows the cause',

@@ -28,6 +28,7 @@ const titles = [
   [/^(?:files-failing|log-incomplete|cache-not-saved)$/, 'ofWriting'],
   [/^health-outdated$/, 'healthIsOutdated'],
   [/^(?:catalog-refuses|registration-refused|token-refused)$/, 'ofToken'],
+  [/^peering-contested$/, 'ofPeeringContested'],
   [/^peering-down$/, 'ofPeeringDown'],
   [/^peering-incomplete$/, 'ofPeeringIncomplete'],
   [/^peering-port-closed$/, 'ofPeeringPort'],

@@ -1,9 +1,11 @@
 /** Which callers an acceptor admits, and what it tells the others. */
 import { expect, onTestFinished, test } from 'vitest'
 import { failure } from '../../../src/base/failure.ts'
+import { explainFailures } from '../../../src/features/peering/core/remedies.ts'
 import { serverNameOf } from '../../../src/features/peering/core/token.ts'
 import { serveCall } from '../../../src/features/peering/link/acceptor.ts'
 import { decode, encode, methods } from '../../../src/features/peering/protocol/messages.ts'
+import { errorOf } from '../../../src/features/peering/protocol/peer-error.ts'
 import type { PeeringPatch } from '../../../src/features/peering/state/peerings.ts'
 import { list } from './far-side.ts'
 import { Leader, lonePool, type FarEnd } from './world.ts'
@@ -22,10 +24,11 @@ function acceptor(patch: PeeringPatch = {}) {
   hub.add(leader.namespace, lonePool)
   onTestFinished(() => leader.stop())
   const admissions: string[] = []
+  const caller = { address: '10.9.0.2' }
   async function call(method: string, message: Buffer, serverName = serverNameOf(id)): Promise<FarEnd> {
     const { call: near, far } = leader.newCall()
     const incoming = { ...near, method, serverName, admit: () => void admissions.push('transport') }
-    serveCall(incoming, { address: '10.9.0.2', onAdmitted: () => void admissions.push('port') }, hub)
+    serveCall(incoming, { ...caller, onAdmitted: () => void admissions.push('port') }, hub)
     await far.send(message)
     return far
   }
@@ -36,6 +39,7 @@ function acceptor(patch: PeeringPatch = {}) {
   return {
     leader,
     admissions,
+    caller,
     call,
     ask,
     dial,
@@ -240,3 +244,82 @@ test('a stream with a new secret opens once that is stored', async () => {
   await leader.pass()
   expect([far.status, admissions]).toEqual([undefined, ['port', 'transport']])
 })
+
+const answers = (): Promise<boolean> => Promise.resolve(true)
+const staysSilent = (): Promise<boolean> => new Promise(() => {})
+
+/** A stream from 10.9.0.2 works, and the next callers come from 10.9.0.3. */
+async function held(answerPing: FarEnd['answerPing']) {
+  const world = acceptor()
+  const holder = Object.assign(await world.dial('old'), { answerPing })
+  await holder.send(list())
+  world.caller.address = '10.9.0.3'
+  world.admissions.length = 0
+  return { ...world, holder }
+}
+
+test('a stream that answers stays, and a condition names both addresses until the other has stopped for a minute', async () => {
+  const { leader, holder, dial, admissions } = await held(answers)
+  const { status } = await dial('old')
+  expect([status?.code, holder.status, admissions]).toEqual([9, undefined, []])
+  expect(explainFailures(new Map([['a:1', errorOf(status!)]]))).toMatch(/from 10.9.0.2; if that is a copy/)
+  await holder.stayFor(50_000)
+  expect(leader.conditions()).toEqual({
+    'peering-contested': expect.stringContaining('10.9.0.2 holds the stream, and 10.9.0.3 is refused'),
+  })
+  await holder.stayFor(10_000)
+  expect(leader.conditions()).toEqual({})
+})
+
+test('a successor replaces a silent stream after 2 s', async () => {
+  const { leader, holder, dial, admissions } = await held(staysSilent)
+  const successor = await dial('old')
+  await leader.pass(1_899)
+  expect([holder.status, admissions]).toEqual([undefined, []])
+  await leader.pass(1)
+  expect([holder.status?.code, successor.status, admissions]).toEqual([9, undefined, ['port', 'transport']])
+  expect(leader.conditions()).toEqual({})
+})
+
+test('a successor gets through as soon as the old stream ends', async () => {
+  const { leader, holder, dial } = await held(staysSilent)
+  await dial('old')
+  await holder.hangUp()
+  expect(leader.link().stream).toMatchObject({ address: '10.9.0.3' })
+})
+
+test('a stream whose answer waits behind its messages stays', async () => {
+  const { leader, holder, dial } = await held(staysSilent)
+  const copy = await dial('old')
+  await leader.pass(1_500)
+  await holder.send(list())
+  await leader.pass(300)
+  expect([holder.status, copy.status?.code]).toEqual([undefined, 9])
+})
+
+test('of two callers that wait for a silent stream, the second does not replace the first', async () => {
+  const { leader, dial } = await held(staysSilent)
+  const first = Object.assign(await dial('old'), { answerPing: answers })
+  const second = await dial('old')
+  await leader.pass(2_000, 100)
+  expect([first.status, second.status?.text]).toEqual([undefined, expect.stringContaining('from 10.9.0.3')])
+})
+
+test('a caller that waits while the leadership ends gets no stream', async () => {
+  const { leader, dial } = await held(staysSilent)
+  const caller = await dial('old')
+  leader.stop()
+  await leader.pass()
+  expect(caller.status).toEqual({ code: 9, text: 'this server is not the leader' })
+})
+
+test.each(['it stops', 'a new token is used'])(
+  'a copy that has connected first holds the link until %s',
+  async (event) => {
+    const { leader, holder: copy, open, exchange } = await held(answers)
+    expect([await open('old'), Object.keys(leader.conditions())]).toEqual([9, ['peering-contested']])
+    if (event === 'it stops') await copy.hangUp()
+    const secret = event === 'it stops' ? 'old' : ((await exchange('token')) as string)
+    expect([await open(secret), copy.status?.code, leader.conditions()]).toEqual(['open', 9, {}])
+  },
+)

@@ -88,6 +88,16 @@ test("a dialer's close ends the acceptor's reading, after its last message", asy
   await expect(acceptor.receive(3)).rejects.toThrow('the connection was closed')
 })
 
+test('a dialer answers a ping although it reads nothing, until its connection is lost', async () => {
+  const { dial, served, accepted } = await peer()
+  await dial()
+  const call = await served
+  expect(await call.ping?.()).toBe(true)
+  const socket = await accepted
+  await closed(socket.destroy())
+  expect(await call.ping?.()).toBe(false)
+})
+
 test('a lost connection ends both sides without a status', async () => {
   const { dial, served, accepted } = await peer()
   const channels = [await dial(), new Channel(await served)]

@@ -191,7 +191,7 @@ export class Leader {
       far.status = status
       near.end()
     }
-    return { call: { stream: near, status: () => far.sentStatus, close }, far }
+    return { call: { stream: near, status: () => far.sentStatus, ping: () => far.answerPing(), close }, far }
   }
 
   connect({ name = 'east', reads = true } = {}): FarEnd {
@@ -211,6 +211,8 @@ export class FarEnd {
   status: CallStatus | undefined
   /** What `hangUp` has told the leader. */
   sentStatus: CallStatus | undefined
+  /** By default, as a connection that has closed. */
+  answerPing = (): Promise<boolean> => Promise.resolve(false)
   readonly channel: Channel
   readonly #leader: Leader
 

@@ -39,6 +39,7 @@ export const texts = {
   localHiddenOn:
     'No lookup returns the instances of this name on {nodes}. Rename them, or stop sharing the name.',
   peeringsInTrouble: 'A peering needs attention',
+  ofPeeringContested: 'Two clusters dial as the same peer',
   ofPeeringDown: 'A peering is down',
   ofPeeringIncomplete: 'Instances do not cross a peering',
   ofPeeringPort: 'Peers cannot connect',

@@ -38,6 +38,7 @@ export const texts: Translation<typeof english> = {
   localHidden: '{count} 个本地实例被隐藏',
   localHiddenOn: '任何查询都不会返回 {nodes} 上的同名实例。请将它们改名，或停止共享此名称。',
   peeringsInTrouble: '对等连接状态异常',
+  ofPeeringContested: '两个集群以同一对端的身份连入',
   ofPeeringDown: '对等连接已中断',
   ofPeeringIncomplete: '部分实例未能通过对等连接同步',
   ofPeeringPort: '对端无法连入',

@@ -14,6 +14,7 @@ const remedies: Readonly<Record<Cause, string>> = {
   certificate: `another server or a proxy answers at that address, or the peer has replaced its CA; check the address, or ${newToken}`,
   protocol: 'check that the address is the peering port, which in Consul is grpc_tls',
   limit: 'export fewer services or instances',
+  taken: `if that is a copy of this cluster, stop it, or ${newToken}; if this is the copy, set peering.enabled = false`,
   denied: `the secret is used, expired or replaced; ${newToken}`,
 }
 

@@ -11,6 +11,7 @@ import { excerpt, notLeader, PeerError, statusOf, success } from '../protocol/pe
 import type { Identity, Peering } from '../state/peerings.ts'
 import { acceptCall } from '../transport/grpc.ts'
 import type { IncomingCall } from '../transport/transport.ts'
+import type { StreamStatus } from './link.ts'
 import type { Links } from './links.ts'
 import { Session, type SessionPorts } from './session.ts'
 import type { PeeringStore } from './store.ts'
@@ -94,8 +95,11 @@ async function serve(call: IncomingCall, caller: Caller, ports: AcceptorPorts): 
     return call.close(success)
   }
   const link = namespace.links.openLink(await authenticate(callee, first))
-  // No `await` from here to `run`, which must not get a link that has closed meanwhile.
-  if (!link) throw notLeader()
+  // Of two callers that wait for the same silent stream, the second must challenge the first.
+  let silent: StreamStatus | undefined
+  while (link?.stream && link.stream !== silent) silent = await link.challenge(caller.address)
+  // No `await` from here to `run`: the link could close meanwhile, or get a stream that nobody has challenged.
+  if (!link || link.life.cancelled) throw notLeader()
   caller.onAdmitted()
   call.admit()
   const stream = new Session({ link, channel, address: caller.address }, namespace.sessionPorts)

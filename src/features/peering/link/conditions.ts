@@ -66,9 +66,13 @@ export class Diagnosis {
     return peerings.all().flatMap((peering) => {
       const { name: peer, sharedNames, emptyNames } = peering
       const problems = links.linkOf(peering)?.problems ?? []
+      const contest = links.linkOf(peering)?.contest
       const hiding = sharedNames.filter((name) => state.instances(name).run().value.length > 0)
       const messages = {
         'peering-down': peering.isDown && this.#downMessage(peering),
+        'peering-contested':
+          contest &&
+          `two clusters dial as the peer ${peer}: ${contest.holder} holds the stream, and ${contest.refused} is refused; stop the one that is a copy, or run 'peering generate-token' here, and 'peering establish' at the real one`,
         'peering-incomplete': problems.length > 0 && `with the peer ${peer}, ${listed(problems, '; ')}`,
         'shared-name-conflict':
           hiding.length > 0 &&

@@ -4,7 +4,7 @@ import type { Clock } from '../../../base/clock.ts'
 import { invariant } from '../../../base/invariant.ts'
 import type { Repeat } from '../../../server/leader/task-loop.ts'
 import { toleratedMs, type StreamView } from '../core/status.ts'
-import { PeerError } from '../protocol/peer-error.ts'
+import { PeerError, taken } from '../protocol/peer-error.ts'
 import type { Peering } from '../state/peerings.ts'
 import type { LinkLog } from './link-log.ts'
 import type { LinkRecord } from './store.ts'
@@ -25,6 +25,8 @@ export interface Stream extends StreamStatus {
   readonly address: string
   /** Resolves with the reason why the stream has ended. */
   run(repeat: Repeat): Promise<PeerError>
+  /** Whether the other side still shows life. Takes up to 2 s. */
+  isAnswering(): Promise<boolean>
   /** Calls `Link.release` before it returns. */
   end(error: PeerError): void
   /** Tells the peer that the peering is deleted, and ends. */
@@ -34,6 +36,12 @@ export interface Stream extends StreamStatus {
 const earlierAddressesMax = 16
 
 export type Traffic = 'heartbeat' | 'receive' | 'send'
+
+/** The addresses of two dialers with the same secret. */
+export interface Contest {
+  readonly holder: string
+  readonly refused: string
+}
 
 interface LinkParts {
   readonly record: LinkRecord
@@ -52,6 +60,8 @@ export class Link {
   readonly #parts: LinkParts
   readonly #lastTrafficMs = new Map<Traffic, number>()
   #stream: Stream | undefined
+  /** The last caller that was refused in favour of the current stream. */
+  #refusal: { readonly address: string; readonly atMs: number } | undefined
   #isTerminated = false
   #pairedNamespace: string | undefined
   #earlierAddresses: readonly string[] = []
@@ -94,18 +104,37 @@ export class Link {
     return this.#stream?.problems ?? this.#lastProblems
   }
 
+  /** A refused dialer tries again every few seconds, so after a minute without that, it is gone. */
+  get contest(): Contest | undefined {
+    const [stream, refusal] = [this.#stream, this.#refusal]
+    if (!stream || !refusal || this.#parts.clock.nowMs() - refusal.atMs >= toleratedMs) return undefined
+    return { holder: stream.address, refused: refusal.address }
+  }
+
   /** By the wall clock. */
   lastMs(traffic: Traffic): number | undefined {
     return this.#lastTrafficMs.get(traffic)
   }
 
   /**
+   * A second caller with the secret is either the successor of a leader that has vanished without closing its stream,
+   * or a copy of the dialer's data, which would send an old catalog. So this rejects with the refusal if the current
+   * stream answers. Otherwise it resolves with that stream, which the caller may replace.
+   */
+  async challenge(address: string): Promise<StreamStatus | undefined> {
+    const holder = this.#stream
+    const isAnswering = await holder?.isAnswering()
+    if (!holder || !isAnswering || holder !== this.#stream) return holder
+    this.#refusal = { address, atMs: this.#parts.clock.nowMs() }
+    throw taken(holder.address)
+  }
+
+  /**
    * Resolves with the reason why the stream has ended. A link can close at any `await`, so the caller must not have
-   * one between this call and `Links.openLink`, or its own check of `life.cancelled`.
+   * one between this call and its check of `life.cancelled`.
    */
   run(stream: Stream): Promise<PeerError> {
     invariant(!this.life.cancelled, 'a closed link gets no stream')
-    // The older stream may come from a leader that has vanished without closing it.
     this.#stream?.end(new PeerError('ended', 'a newer stream has replaced this one'))
     invariant(!this.#stream, 'a link has at most one stream')
     this.#stream = stream
@@ -135,7 +164,7 @@ export class Link {
     invariant(stream === this.#stream, 'only the current stream of a link ends')
     if (stream.view) this.#parts.log.ended(stream.address, stream.view.ageMs, error)
     this.#lastProblems = this.problems
-    this.#stream = undefined
+    this.#stream = this.#refusal = undefined
     this.#parts.onChange()
   }
 

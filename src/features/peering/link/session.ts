@@ -5,6 +5,7 @@
 import { Cancellation } from '../../../base/cancellation.ts'
 import type { Clock } from '../../../base/clock.ts'
 import { pause } from '../../../base/pause.ts'
+import { withTimeout } from '../../../base/timeout.ts'
 import type { Frame } from '../../../gen/peering/Frame.ts'
 import type { Repeat } from '../../../server/leader/task-loop.ts'
 import type { StreamView } from '../core/status.ts'
@@ -20,6 +21,8 @@ import { Workload } from './workload.ts'
 
 const heartbeatMs = 15_000
 const silenceMs = 40_000
+/** How long a second stream waits for a sign of life on this one. */
+const answerMs = 2_000
 /** How long a peer may take to work through its backlog and reach the news of a deletion. */
 const farewellMs = 300_000
 /** The exporter stops far below this, so only the acknowledgements for a peer that never reads can reach it. */
@@ -54,6 +57,8 @@ export class Session implements Stream {
   /** When the first message came, which shows that the peer has accepted the stream. */
   #heardAtMs: number | undefined
   #lastBytesAtMs: number
+  /** Shared, because HTTP/2 fails pings beyond a few open ones. */
+  #ping: Promise<boolean> | undefined
 
   constructor(parts: SessionParts, ports: SessionPorts) {
     const { link, channel } = parts
@@ -112,6 +117,17 @@ export class Session implements Stream {
     void this.#endWhenSilent()
     this.#read().catch((error: unknown) => this.end(asPeerError(error)))
     return this.#ended.promise
+  }
+
+  async isAnswering(): Promise<boolean> {
+    this.#ping ??= this.#parts.channel.call.ping?.().finally(() => (this.#ping = undefined))
+    if (!this.#ping) return false
+    const { promise: outcome, resolve } = Promise.withResolvers<boolean>()
+    const forget = this.#life.onCancel(() => resolve(false))
+    void this.#ping.then(resolve)
+    const isAnswered = await withTimeout(this.#clock, answerMs, outcome).finally(forget)
+    // On a slow link, the answer waits behind long messages. Their bytes are a sign of life too.
+    return isAnswered ?? this.#clock.nowMs() - this.#lastBytesAtMs < answerMs / 2
   }
 
   /**

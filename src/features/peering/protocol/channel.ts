@@ -15,6 +15,8 @@ export interface Call {
   readonly stream: Duplex
   /** For a dialer whose stream has ended: the acceptor's status, if it has sent one. */
   status(): CallStatus | undefined
+  /** Only for an acceptor. Resolves with true when the dialer answers, or with false if the connection closes first. */
+  ping?(): Promise<boolean>
   /** Sends what is queued, and closes the connection. Only an acceptor sends the status. */
   close(status: CallStatus): void
 }

@@ -12,6 +12,7 @@ export const causes = [
   'certificate',
   'protocol',
   'limit',
+  'taken',
   'denied',
 ] as const
 
@@ -71,8 +72,14 @@ const kindsByCode: Readonly<Record<number, Cause>> = {
 export function errorOf(status: CallStatus): PeerError {
   const { code, text } = status
   const message = `the peer says: ${excerpt(text) || `status ${code}`}`
-  return new PeerError(kindsByCode[code] ?? 'ended', message, status)
+  const isTaken = code === codes.elsewhere && text.startsWith(takenText)
+  return new PeerError(isTaken ? 'taken' : (kindsByCode[code] ?? 'ended'), message, status)
 }
+
+const takenText = 'a working stream with the same secret comes from'
+
+/** It has status 9, because the holder may be a deposed leader that is about to end its stream. */
+export const taken = (holder: string): PeerError => new PeerError('taken', `${takenText} ${holder}`)
 
 /** Consul's own hint names its RPC port, which no peer can dial, so ours is a part of the text. */
 export const notLeader = (leaderAddress?: string): PeerError =>

@@ -93,6 +93,7 @@ function serveFirstStream(secure: TLSSocket, socket: Socket, handler: CallHandle
       method: headers[':path'] ?? '',
       status: () => undefined,
       admit: () => widenWindows(session),
+      ping: () => ping(session),
       close({ code, text }) {
         const trailers = { 'grpc-status': code, 'grpc-message': encodeURIComponent(text.toWellFormed()) }
         if (stream.writable) stream.once('wantTrailers', () => stream.sendTrailers(trailers)).end()
@@ -100,6 +101,11 @@ function serveFirstStream(secure: TLSSocket, socket: Socket, handler: CallHandle
       },
     })
   })
+}
+
+function ping(session: Http2Session): Promise<boolean> {
+  if (session.destroyed || session.closed) return Promise.resolve(false)
+  return new Promise((resolve) => session.ping((error) => resolve(!error)))
 }
 
 function widenWindows(session: Http2Session): void {

@@ -8,12 +8,13 @@ import type {
   OpenCall,
 } from '../../../../src/features/peering/transport/transport.ts'
 
-const kinds = { control: 0, data: 1, end: 2 } as const
+const kinds = { control: 0, data: 1, end: 2, ping: 3, pong: 4 } as const
 const lingerMs = 2_000
 
 interface Wire {
   readonly stream: Duplex
   control(message: object): void
+  ping(): Promise<boolean>
   close(): void
 }
 
@@ -28,6 +29,7 @@ function wireOn(socket: Socket, onControl: (message: never) => void): Wire {
     write: (chunk: Buffer, _, done) => (send(kinds.data, chunk), done()),
     final: (done) => (send(kinds.end), done()),
   })
+  const pings: ((isAnswered: boolean) => void)[] = []
   let rest = Buffer.alloc(0)
   socket.on('data', (chunk: Buffer) => {
     rest = Buffer.concat([rest, chunk])
@@ -35,13 +37,17 @@ function wireOn(socket: Socket, onControl: (message: never) => void): Wire {
       const [kind, body] = [rest[0], rest.subarray(5, 5 + rest.readUInt32BE(1))]
       rest = rest.subarray(5 + body.length)
       if (kind === kinds.control) onControl(JSON.parse(body.toString()) as never)
+      else if (kind === kinds.ping) send(kinds.pong)
+      else if (kind === kinds.pong) pings.shift()?.(true)
       else stream.push(kind === kinds.data ? body : null)
     }
   })
   socket.on('close', () => stream.push(null)).resume()
+  socket.on('close', () => pings.splice(0).forEach((resolve) => resolve(false)))
   return {
     stream: stream.on('error', () => {}),
     control: (message) => send(kinds.control, Buffer.from(JSON.stringify(message))),
+    ping: () => new Promise((resolve) => (pings.push(resolve), send(kinds.ping))),
     close() {
       socket.end()
       setTimeout(() => socket.destroy(), lingerMs)
@@ -69,6 +75,14 @@ export const acceptCall: AcceptCall = (socket, handler) => {
       wire.control({ status })
       wire.close()
     }
-    handler.serve({ stream: wire.stream, serverName, method, status: () => undefined, admit() {}, close })
+    handler.serve({
+      stream: wire.stream,
+      serverName,
+      method,
+      status: () => undefined,
+      admit() {},
+      ping: wire.ping,
+      close,
+    })
   })
 }
