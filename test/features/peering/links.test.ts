@@ -53,15 +53,34 @@ test('a silent stream ends after 40 s, is down a minute later, and keeps its imp
   expect([codes(), leader.rows()]).toEqual([['peering-down'], ['a-1']])
 })
 
-test('neither short streams nor elections reset the timer; a lasting stream does', async () => {
-  await (await active()).hangUp()
-  for (let round = 0; round < 4; round++) {
+/** A stream that brings everything, and then a break of 3 s. */
+async function streamFor(ms: number): Promise<void> {
+  const far = leader.connect()
+  await far.send(list('a'), service('a', []))
+  await far.stayFor(ms)
+  await far.hangUp()
+  await leader.pass(3_000)
+}
+
+test('short breaks by our own elections never add up', async () => {
+  leader = new Leader().accept()
+  for (let count = 0; count < 12; count++) {
     leader.lead()
-    const short = leader.connect()
-    await short.send(list('a'), service('a', []))
-    await short.stayFor(20_000)
-    await short.hangUp()
+    await streamFor(20_000)
   }
+  expect(codes()).toEqual([])
+})
+
+test('a lasting stream excuses the next five short breaks again', async () => {
+  leader = new Leader().accept().lead()
+  for (const seconds of [61, 40, 40, 40, 40, 61, 40, 40, 40, 40, 40]) await streamFor(seconds * 1_000)
+  expect(codes()).toEqual([])
+})
+
+test('a link that keeps breaking is down, also for the next leader, until a stream has lasted', async () => {
+  leader = new Leader().accept().lead()
+  for (let count = 0; count < 8; count++) await streamFor(20_000)
+  leader.lead()
   const far = leader.connect()
   await far.send(list('a'), service('a', []))
   await far.stayFor(50_000)

@@ -151,7 +151,25 @@ describe('the timer of peering-down', () => {
     ['waits for a new token to be used', 'PENDING', 1, undefined, 1, false],
   ] as const)('%s', (_, state, sinceMs, stream, downSinceMs, isDown) => {
     const before = { state, stateSinceMs: 1, downSinceMs: sinceMs, isDown: false }
-    expect(nextStatus(before, stream, nowMs)).toMatchObject({ downSinceMs, isDown })
+    expect(nextStatus(before, stream, nowMs, 0)).toMatchObject({ downSinceMs, isDown })
+  })
+
+  test.each([
+    ['30 s', 30_000, 4, {}, true],
+    ['more than 30 s', 30_001, 0, {}, false],
+    ['the sixth in a row', 1, 5, {}, false],
+    ['a link that is down', 1, 0, { isDown: true }, false],
+    ['a stream that is not applied', 1, 0, { isApplied: false }, false],
+  ])('after a break, with %s: case %#', (_, breakMs, shortStreams, fields, isReset) => {
+    const before = {
+      state: 'FAILING',
+      stateSinceMs: 1,
+      downSinceMs: nowMs - breakMs,
+      isDown: false,
+      ...fields,
+    } as const
+    const { downSinceMs } = nextStatus(before, { ageMs: 0, isApplied: true, ...fields }, nowMs, shortStreams)
+    expect(downSinceMs).toBe(isReset ? 0 : before.downSinceMs)
   })
 
   test('keeps its start when the peering is terminated', () => {

@@ -3,6 +3,8 @@ import { isAcceptor, withoutRole, type Peering, type PeeringPatch } from '../sta
 
 /** How long a peering may lack a stream, and a shared name a usable instance, before a condition says so. */
 export const toleratedMs = 60_000
+/** An election or a restore breaks a stream for seconds, and replacing five servers takes up to five elections. */
+const excused = { breakMs: 30_000, breaksMax: 5 }
 
 /** What the leader sees of a stream that the peer has accepted. */
 export interface StreamView {
@@ -11,17 +13,30 @@ export interface StreamView {
   readonly isApplied: boolean
 }
 
+export const hasLasted = (stream: StreamView | undefined): boolean =>
+  stream !== undefined && stream.isApplied && stream.ageMs >= toleratedMs
+
 type Status = Pick<Peering, 'state' | 'stateSinceMs' | 'downSinceMs' | 'isDown'>
 
 /**
  * A link that breaks every few seconds is often up when somebody looks, and so is one whose messages cannot be stored.
- * Neither delivers changes reliably. So only a stream that has lasted, and has been applied, resets the timer.
+ * Neither delivers changes reliably. So it takes a stream that has lasted, and has been applied, to reset the timer.
+ *
+ * But a few short breaks are excused, or a rolling restart would page. They are counted, because a peer does not say
+ * why it has closed a stream. `shortStreams` is how many in a row have not lasted, under this leader.
  */
-export function nextStatus(before: Status, stream: StreamView | undefined, nowMs: number): Status {
+export function nextStatus(
+  before: Status,
+  stream: StreamView | undefined,
+  nowMs: number,
+  shortStreams: number,
+): Status {
   const stateWithoutStream = before.state === 'ACTIVE' ? 'FAILING' : before.state
   const state = stream ? 'ACTIVE' : stateWithoutStream
   const stateSinceMs = state === before.state ? before.stateSinceMs : nowMs
-  if (stream?.isApplied && stream.ageMs >= toleratedMs)
+  const isExcused =
+    !before.isDown && shortStreams < excused.breaksMax && nowMs - before.downSinceMs <= excused.breakMs
+  if (hasLasted(stream) || (stream?.isApplied && isExcused))
     return { state, stateSinceMs, downSinceMs: 0, isDown: false }
   // A young stream has yet to prove itself, and an unused token is no outage. Both leave the timer as it is.
   const isBroken = stream ? stream.ageMs >= toleratedMs : state === 'FAILING' || state === 'ESTABLISHING'

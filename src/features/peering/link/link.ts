@@ -3,7 +3,7 @@ import { Cancellation } from '../../../base/cancellation.ts'
 import type { Clock } from '../../../base/clock.ts'
 import { invariant } from '../../../base/invariant.ts'
 import type { Repeat } from '../../../server/leader/task-loop.ts'
-import { toleratedMs, type StreamView } from '../core/status.ts'
+import { hasLasted, toleratedMs, type StreamView } from '../core/status.ts'
 import { PeerError, taken } from '../protocol/peer-error.ts'
 import type { Peering } from '../state/peerings.ts'
 import type { LinkLog } from './link-log.ts'
@@ -62,6 +62,7 @@ export class Link {
   #stream: Stream | undefined
   /** The last caller that was refused in favour of the current stream. */
   #refusal: { readonly address: string; readonly atMs: number } | undefined
+  #shortStreams = 0
   #isTerminated = false
   #pairedNamespace: string | undefined
   #earlierAddresses: readonly string[] = []
@@ -77,6 +78,11 @@ export class Link {
 
   get stream(): StreamStatus | undefined {
     return this.#stream
+  }
+
+  /** How many accepted streams in a row have ended before they had lasted. */
+  get shortStreams(): number {
+    return this.#shortStreams
   }
 
   /** The peer has said that it has deleted its half. */
@@ -162,7 +168,11 @@ export class Link {
 
   release(stream: Stream, error: PeerError): void {
     invariant(stream === this.#stream, 'only the current stream of a link ends')
-    if (stream.view) this.#parts.log.ended(stream.address, stream.view.ageMs, error)
+    const { view } = stream
+    if (view) {
+      this.#parts.log.ended(stream.address, view.ageMs, error)
+      this.#shortStreams = hasLasted(view) ? 0 : this.#shortStreams + 1
+    }
     this.#lastProblems = this.problems
     this.#stream = this.#refusal = undefined
     this.#parts.onChange()

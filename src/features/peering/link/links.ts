@@ -140,7 +140,7 @@ export class Links {
 
   #statusOf(peering: Peering, link: Link): PeeringPatch {
     const { registry, namespaces } = this.#parts
-    const status = nextStatus(peering, link.stream?.view, registry.nowMs())
+    const status = nextStatus(peering, link.stream?.view, registry.nowMs(), link.shortStreams)
     if (status.state === 'ACTIVE' && link.pairedNamespace === undefined)
       link.notePair(pairedNamespaceOf(namespaces, peering))
     return {
