@@ -1395,6 +1395,8 @@ export interface Endpoints {
       Service?: string
       /** A node's name, instead of `Service`. */
       Node?: string
+      /** A peer's name, instead of both. It needs format level 10. */
+      Peer?: string
       /** Why. */
       Reason: string
       /** How long it lasts, up to `720h`. */
@@ -1411,6 +1413,8 @@ export interface Endpoints {
       service?: string
       /** A node's name, instead of `service`. */
       node?: string
+      /** A peer's name, instead of both. */
+      peering?: string
       dc?: string
       index?: number
       wait?: string
@@ -1433,6 +1437,8 @@ export interface Endpoints {
       service?: string
       /** A node's name, instead of `service`. */
       node?: string
+      /** A peer's name, instead of both. */
+      peering?: string
       dc?: string
       ns?: string
     }
@@ -6235,12 +6241,14 @@ export interface TrafficChange {
   Author?: Author
 }
 
-/** Suppresses notifications about a service or node. */
+/** Suppresses notifications about a service, node or peer. */
 export interface Silence {
-  /** Empty for a node. */
+  /** Empty for a node or peer. */
   Service: string
-  /** Empty for a service. */
+  /** Empty for a service or peer. */
   Node: string
+  /** Only for a peer. */
+  Peer?: string
   /** Why. */
   Reason: string
   /** When it was set. */

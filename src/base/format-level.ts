@@ -119,4 +119,6 @@ export const gates = {
   // Level 10
   /** A datacenter records that the entry `exported-services` is its own, which then also applies in a secondary. */
   ownExports: 10,
+  /** A silence may name a peer. */
+  peerSilences: 10,
 } as const

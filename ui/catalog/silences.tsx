@@ -6,7 +6,7 @@ import { useOptional } from '../data/live.ts'
 import { request } from '../data/request.ts'
 import { NodeReach } from '../namespaces/reach.tsx'
 import type { Actions } from '../parts/actions.tsx'
-import { isInDefault, nodeLink, serviceLink } from '../parts/addresses.ts'
+import { isInDefault, nodeLink, peerLink, serviceLink } from '../parts/addresses.ts'
 import { dateOf, say, sentence, verbatim } from '../parts/language.tsx'
 import { OriginFields, OriginLine } from './origin.tsx'
 
@@ -63,6 +63,16 @@ export function SilenceCard({ kind, name, actions }: SilenceProps): ComponentChi
   )
 }
 
+const links = { service: serviceLink, node: nodeLink, peer: peerLink }
+
+function subjectOf({ Service, Node, Peer }: Silence): {
+  readonly kind: keyof typeof links
+  readonly name: string
+} {
+  if (Peer) return { kind: 'peer', name: Peer }
+  return Node ? { kind: 'node', name: Node } : { kind: 'service', name: Service }
+}
+
 export function SilenceList({ actions }: { actions: Actions }): ComponentChildren {
   const all = useSilences()
   if (!all?.length) return null
@@ -71,15 +81,15 @@ export function SilenceList({ actions }: { actions: Actions }): ComponentChildre
       <h2>{say('silences')}</h2>
       <ul class="overrides card silences">
         {all.map((silence) => {
-          const { Service: service, Node: node } = silence
+          const { kind, name } = subjectOf(silence)
           return (
-            <SilenceRow key={`${service} ${node}`} silence={silence} actions={actions}>
+            <SilenceRow key={`${kind} ${name}`} silence={silence} actions={actions}>
               <span>
-                <a href={node ? nodeLink(node) : serviceLink(service)}>
-                  <b>{verbatim(node || service)}</b>
+                <a href={links[kind](name)}>
+                  <b>{verbatim(name)}</b>
                 </a>
-                {node && ' '}
-                {node && <span class="role">{say('node')}</span>}
+                {kind !== 'service' && ' '}
+                {kind !== 'service' && <span class="role">{say(kind)}</span>}
               </span>
             </SilenceRow>
           )
@@ -98,15 +108,16 @@ function SilenceRow({
   actions: Actions
   children: ComponentChildren
 }): ComponentChildren {
-  const { Service: service, Node: node } = silence
+  const { kind, name } = subjectOf(silence)
   const confirm = (): void =>
     actions.ask({
       title: say('endSilence'),
-      about: sentence('silenceEnds', { name: node || service }),
+      about: sentence('silenceEnds', { name }),
       name: say('endSilence'),
       coversAllNamespaces: Boolean(silence.Node) && isInDefault(),
       isHarmless: true,
-      run: () => send(request('DELETE /v1/health/silence', { query: node ? { node } : { service } })),
+      run: () =>
+        send(request('DELETE /v1/health/silence', { query: { [kind === 'peer' ? 'peering' : kind]: name } })),
     })
   return (
     <li>

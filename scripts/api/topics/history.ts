@@ -132,15 +132,21 @@ const trafficChange = returned(
   },
 )
 
-const silence = returned('Silence', 'Suppresses notifications about a service or node.', silenceRecord, {
-  Service: 'Empty for a node.',
-  Node: 'Empty for a service.',
-  Reason: 'Why.',
-  SetAt: time('When it was set.'),
-  ExpiresAt: time('When it ends.'),
-  AccessorID: 'The token that set it.',
-  Description: "The token's description. It needs `acl:read`.",
-})
+const silence = returned(
+  'Silence',
+  'Suppresses notifications about a service, node or peer.',
+  silenceRecord,
+  {
+    Service: 'Empty for a node or peer.',
+    Node: 'Empty for a service or peer.',
+    Peer: 'Only for a peer.',
+    Reason: 'Why.',
+    SetAt: time('When it was set.'),
+    ExpiresAt: time('When it ends.'),
+    AccessorID: 'The token that set it.',
+    Description: "The token's description. It needs `acl:read`.",
+  },
+)
 
 const receiver = { Name: "The watch's name.", Receiver: 'The origin of its URL, or its program.' }
 const watch = model('NotificationStatus', 'A watch that sends notifications.', {
@@ -176,8 +182,12 @@ const reading = {
   read: 'blocking',
   replies: { 404: 'The cluster keeps no history.' },
 } as const
-const target = optional({ service: "A service's name.", node: "A node's name, instead of `service`." })
-const needs = '`service:write` or `node:write` on the name, or `operator:write`'
+const target = optional({
+  service: "A service's name.",
+  node: "A node's name, instead of `service`.",
+  peering: "A peer's name, instead of both.",
+})
+const needs = '`service:write` or `node:write` on the name, `peering:write` for a peer, or `operator:write`'
 
 export const history: Topic = {
   name: 'history',
@@ -221,11 +231,12 @@ export const history: Topic = {
       returns: flag('`false` if it is not gone.'),
     }),
     operation('setSilence', 'PUT /v1/health/silence', 'Set a silence', {
-      details: 'Replaces an earlier silence of the same service or node.',
+      details: 'Replaces an earlier silence of the same service, node or peer.',
       needs,
       body: object({
         'Service?': "A service's name.",
         'Node?': "A node's name, instead of `Service`.",
+        'Peer?': "A peer's name, instead of both. It needs format level 10.",
         Reason: 'Why.',
         TTL: duration('How long it lasts, up to `720h`.'),
       }),
@@ -234,7 +245,7 @@ export const history: Topic = {
       examples: [{ body: { Service: 'shop', Reason: 'migration', TTL: '2h' } }],
     }),
     operation('listSilences', 'GET /v1/health/silences', 'List silences', {
-      needs: '`service:read` or `node:read`; other silences are left out',
+      needs: '`service:read`, `node:read` or `peering:read`; other silences are left out',
       read: 'blocking',
       parameters: target,
       returns: list(silence, 'The silences.'),

@@ -201,23 +201,27 @@ const timeText = (time: Date | string | undefined): string | undefined =>
 
 /** Services and their checks. */
 export class Health extends Endpoints {
-  /** All notification silences, or the silence of one service or node. Only in Proconsul. */
+  /** All notification silences, or the silence of one service, node or peer. Only in Proconsul. */
   silences({
     service,
     node,
+    peering,
     ...options
-  }: Partial<Record<'service' | 'node', string>> & ReadOptions = {}): Read<readonly Silence[]> {
-    return this.read(path`/v1/health/silences`, { ...options, query: { service, node, ...options.query } })
+  }: Partial<Record<'service' | 'node' | 'peering', string>> & ReadOptions = {}): Read<readonly Silence[]> {
+    return this.read(path`/v1/health/silences`, {
+      ...options,
+      query: { service, node, peering, ...options.query },
+    })
   }
 
-  /** Suppresses new notifications about a service or node, and replaces its earlier silence. Only in Proconsul. */
+  /** Suppresses new notifications about a service, node or peer, and replaces its earlier silence. Only in Proconsul. */
   silence(silence: NewSilence, options?: RequestOptions): Promise<boolean> {
     return this.write('PUT', path`/v1/health/silence`, { options, body: silence })
   }
 
   /** False if there was no silence. Only in Proconsul. */
   unsilence(
-    target: { readonly service: string } | { readonly node: string },
+    target: { readonly service: string } | { readonly node: string } | { readonly peering: string },
     options?: RequestOptions,
   ): Promise<boolean> {
     return this.write('DELETE', path`/v1/health/silence`, { options, query: { ...target } })

@@ -140,16 +140,21 @@ export interface NotificationTrial extends Pick<NotificationStatus, 'Name' | 'Re
   readonly Answer: string
 }
 
-export type NewSilence = ({ readonly Service: string } | { readonly Node: string }) & {
+export type NewSilence = (
+  | { readonly Service: string }
+  | { readonly Node: string }
+  | { readonly Peer: string }
+) & {
   readonly Reason: string
   /** A duration such as `2h`, up to `720h`. */
   readonly TTL: string
 }
 
 export interface Silence {
-  /** One of the two names is empty. */
+  /** Only one of the three names is set. */
   readonly Service: string
   readonly Node: string
+  readonly Peer?: string
   readonly Reason: string
   readonly SetAt: string
   readonly ExpiresAt: string

@@ -9,7 +9,7 @@ import { putAndWarn } from '../warnings.ts'
 const path = '/v1/health/silence'
 
 export const notificationsSilence = agentCommand({
-  purpose: 'Silences new notifications for a service or node; without a change, lists the silences.',
+  purpose: 'Silences new notifications for a service, node or peer; without a change, lists the silences.',
   usage: '[flags]',
   examples: [
     ['Silence alerts for a service for two hours', '-service=shop -ttl=2h -reason="database migration"'],
@@ -19,26 +19,34 @@ export const notificationsSilence = agentCommand({
   flags: {
     service: { kind: 'text', value: 'NAME', help: 'The service, with its sidecars' },
     node: { kind: 'text', value: 'NAME', help: 'The node, with its instances' },
+    peer: { kind: 'text', value: 'NAME', help: 'The peer, with all conditions of its peering' },
     ttl: { kind: 'text', value: 'DURATION', help: 'How long the silence lasts, e.g. 2h; at most 720h' },
     reason: { kind: 'text', value: 'TEXT', help: 'Reason, shown in the list of silences' },
     remove: { kind: 'boolean', help: 'End the silence now' },
     datacenter: clusterFlags.datacenter,
   },
   errorPrefix: 'Error with silences',
-  async run({ flags: { service, node, ttl, reason, remove }, args, api, cli }) {
-    if (args.length > 0) throw new CliError(`Unexpected argument "${args[0]}"; give -service or -node`)
+  async run({ flags: { service, node, peer, ttl, reason, remove }, args, api, cli }) {
+    if (args.length > 0) throw new CliError(`Unexpected argument "${args[0]}"; give -service, -node or -peer`)
+    const query = { service, node, peering: peer }
     const isSetting = ttl !== undefined || reason !== undefined
-    if (!isSetting && !remove)
-      return cli.print(table(await api.get<readonly Silence[]>(`${path}s`, { service, node })))
-    if (!service === !node) throw new CliError('Give either -service or -node')
+    if (!isSetting && !remove) return cli.print(table(await api.get<readonly Silence[]>(`${path}s`, query)))
+    const [subject, second] = Object.entries({ service, node, peer }).filter(([, name]) => name)
+    if (!subject || second) throw new CliError('Give either -service, -node or -peer')
     if (isSetting && remove) throw new CliError('Either give -ttl and -reason, or -remove')
     if (remove) {
-      const { body } = await api.send('DELETE', path, { query: { service, node } })
+      const { body } = await api.send('DELETE', path, { query })
       return cli.print(api.read<boolean>(body) ? 'Removed\n' : 'There was no such silence\n')
     }
     if (!ttl || !reason) throw new CliError('A silence needs -ttl and -reason')
-    await putAndWarn({ api, cli }, path, { Service: service, Node: node, Reason: reason, TTL: ttl })
-    cli.print(`Silenced ${service ? `service ${service}` : `node ${node}`}${inNamespace(api)} for ${ttl}\n`)
+    await putAndWarn({ api, cli }, path, {
+      Service: service,
+      Node: node,
+      Peer: peer,
+      Reason: reason,
+      TTL: ttl,
+    })
+    cli.print(`Silenced ${subject.join(' ')}${inNamespace(api)} for ${ttl}\n`)
     if (node) warnOfPartialNode(api, cli)
   },
 })
@@ -46,7 +54,7 @@ export const notificationsSilence = agentCommand({
 function table(all: readonly Silence[]): string {
   if (all.length === 0) return 'No silences\n'
   const rows = all.map((each) => [
-    each.Service || '-',
+    each.Peer ? `(peer ${each.Peer})` : each.Service || '-',
     each.Node || '-',
     each.ExpiresAt.replace(/\.\d+Z$/, 'Z'),
     each.Description || each.AccessorID || '-',

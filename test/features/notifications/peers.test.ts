@@ -11,6 +11,8 @@ import { runSteps } from '../../../src/base/steps.ts'
 import { decodeReport, reportRequest } from '../../../src/ports/condition-report.ts'
 import { tokens } from '../../support/access-control.ts'
 import { ManualClock } from '../../support/manual-clock.ts'
+import { silenceTable } from '../../../src/features/notifications/silences/table.ts'
+import { changeTable } from '../../../src/state/index.ts'
 import { node, silence, watchOf, World } from './world.ts'
 
 const code = 'peering-down'
@@ -139,6 +141,15 @@ test('a silence for the leader hides no peering', async () => {
   world.write(silence({ node: 's1' }))
   raise(world, ['east'])
   expect(await pages(world)).toHaveLength(1)
+})
+
+test('a silence for a peer hides only that peer, and one for a service of its name hides none', async () => {
+  const world = new World(pager)
+  world.write(silence({ peer: 'east' }), silence({ service: 'west' }))
+  raise(world, ['east', 'west'])
+  expect(await pages(world)).toMatchObject([{ Checks: [{ CheckID: `_condition:${code}:west` }] }])
+  world.write(changeTable(silenceTable, [{ delete: 'peer east' }]))
+  expect(await pages(world)).toMatchObject([{ Checks: [{ CheckID: `_condition:${code}:east` }] }])
 })
 
 test('a token without peering:read learns of no peer, and its watch says so', async () => {

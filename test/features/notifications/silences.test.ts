@@ -1,6 +1,7 @@
 /** The endpoints of silences, and their end. */
 import { setImmediate } from 'node:timers/promises'
 import { expect, onTestFinished, test } from 'vitest'
+import { gates } from '../../../src/base/format-level.ts'
 import { warningsHeader, warningsIn } from '../../../src/base/warnings-header.ts'
 import { expireSilences } from '../../../src/features/notifications/silences/expiry.ts'
 import { aclWorld, type AclWorld } from '../../support/acl-world.ts'
@@ -31,8 +32,9 @@ test('a silence replaces the earlier one of its target, and can be removed once'
 })
 
 test.each([
-  [{ Service: '' }, 'specify either Service or Node'],
-  [{ Node: 'host-1' }, 'specify either Service or Node'],
+  [{ Service: '' }, 'specify either Service, Node or Peer'],
+  [{ Node: 'host-1' }, 'specify either Service, Node or Peer'],
+  [{ Peer: 'east' }, 'specify either Service, Node or Peer'],
   [{ Service: '*' }, 'do not support wildcards'],
   [{ Service: 'a'.repeat(513) }, 'may have 512'],
   [{ Reason: ' ' }, 'needs a Reason'],
@@ -59,6 +61,33 @@ test('a token silences what it may write, an operator everything, and each sees 
   expect((await ask('DELETE /v1/health/silence?node=host-1', '', team)).status).toBe(403)
   expect((await ask(list, '', team)).json).toMatchObject([{ Service: 'shop', Description: '' }])
   expect((await ask(list)).json).toMatchObject([{ Description: 'on-call' }, { Description: 'team' }])
+})
+
+const east = { ...shop, Service: '', Peer: 'east' }
+
+test("a peer's silence takes the rights for peerings, not those for a service of its name", async () => {
+  const world = aclWorld()
+  const { ask } = world
+  const team = await tokenWith(
+    world,
+    'team',
+    'service_prefix "" { policy = "write" } node_prefix "" { policy = "write" } acl = "read"',
+  )
+  world.registry.apply({ type: 'raise-format-level', level: gates.peerSilences })
+  const peering = await tokenWith(world, 'peering', 'peering = "write"')
+  expect([(await ask(put, east, team)).status, (await ask(put, east, peering)).status]).toEqual([403, 200])
+  expect((await ask(list, '', team)).json).toEqual([])
+  expect((await ask(`${list}?peering=east`, '', peering)).json).toMatchObject([
+    { Service: '', Node: '', Peer: 'east' },
+  ])
+  expect((await ask('DELETE /v1/health/silence?service=east', '', team)).json).toBe(false)
+  expect((await ask('DELETE /v1/health/silence?peering=east', '', peering)).json).toBe(true)
+})
+
+test("a peer's silence needs format level 10", async () => {
+  const { ask, registry } = aclWorld()
+  registry.apply({ type: 'raise-format-level', level: gates.peerSilences - 1 })
+  expect((await ask(put, east)).text).toContain('needs format level 10')
 })
 
 test.each([0, 8])(

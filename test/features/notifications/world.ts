@@ -34,9 +34,9 @@ export function watchOf(fields: object = {}): HealthWatch {
 export const node = (status: CheckStatus, name = 'n1'): Command =>
   check({ id: 'serfHealth', serviceId: '', status }, name)
 
-export function silence({ service = '', node = '' }: Partial<Target>): Command {
+export function silence({ service = '', node = '', ...peer }: Partial<Target>): Command {
   const rest = { reason: 'repairs', setAt: 0, expiresAt: 1_900_000_000_000, accessorId: '', description: '' }
-  return changeTable(silenceTable, [{ put: { service, node, ...rest } }])
+  return changeTable(silenceTable, [{ put: { service, node, ...peer, ...rest } }])
 }
 
 /** A test may go through many thousands of worlds. */

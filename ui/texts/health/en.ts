@@ -28,6 +28,7 @@ export const texts = {
   hasJoined: '{name} has joined',
   recovered: '{name}: no more failing checks',
   node: 'Node',
+  peer: 'Peer',
   healthIsOutdated: 'The health of some nodes may be out of date',
   agentsInTrouble: { one: 'An agent needs attention', other: '{count} agents need attention' },
   notificationsInTrouble: 'Notifications need attention',

@@ -30,6 +30,7 @@ export const texts: Translation<typeof english> = {
   hasJoined: '{name} 已加入集群',
   recovered: '{name}：不再有未通过的检查',
   node: '节点',
+  peer: '对端',
   healthIsOutdated: '部分节点的健康状态可能已过时',
   agentsInTrouble: '{count} 个 Agent 需要处理',
   notificationsInTrouble: '告警通知需要处理',

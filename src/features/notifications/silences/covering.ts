@@ -2,7 +2,7 @@
 import { isExternalNode } from '../../../state/catalog/agent-nodes.ts'
 import type { StateReader } from '../../../state/index.ts'
 import type { Evidence } from '../evidence.ts'
-import { serviceOf, type Failure } from '../records.ts'
+import { conditionOf, isOfPeer, serviceOf, type Failure } from '../records.ts'
 import { isSilenced } from './table.ts'
 
 interface Moment {
@@ -13,6 +13,8 @@ interface Moment {
 }
 
 export function isUnderSilence({ state, root, nowMs }: Moment, failure: Failure | Evidence): boolean {
+  const peer = 'checkId' in failure && isOfPeer(failure) && conditionOf(failure).peer
+  if (peer) return isSilenced(state, { node: '', service: '', peer }, nowMs)
   const names = [failure.serviceName, 'service' in failure ? failure.service : serviceOf(failure)]
   const node = { node: failure.node, service: '' }
   return (

@@ -12,7 +12,8 @@ import {
 } from '../../../api/reading/visibility.ts'
 import { withWarnings } from '../../../api/replies.ts'
 import { formatDurationMs } from '../../../base/duration.ts'
-import { badRequest } from '../../../base/failure.ts'
+import { badRequest, failure } from '../../../base/failure.ts'
+import { gates } from '../../../base/format-level.ts'
 import { namespaceFault } from '../../../base/rules/namespace.ts'
 import { filterInSteps } from '../../../base/steps.ts'
 import { encodeRows } from '../../../consul-json/encode.ts'
@@ -20,28 +21,44 @@ import type { ApiReply } from '../../../ports/request.ts'
 import { decodeBody, duration, each, object, text } from '../../../records/decode.ts'
 import { authorFields } from '../../../state/author.ts'
 import { changeTable } from '../../../state/schema/change-table.ts'
-import { silence, silenceKey, silencesMax, silenceTable, type Silence, type Target } from './table.ts'
+import { seesPeers } from '../conditions.ts'
+import {
+  hasOneSubject,
+  silence,
+  silenceKey,
+  silencesMax,
+  silenceTable,
+  subjectOf,
+  type Silence,
+  type Target,
+} from './table.ts'
 
 export { replayChange } from '../../../api/reading/registry-context.ts'
 
+/** `?peer` would ask for the data of a peer. */
+const parameters = ['service', 'node', 'peering']
 const nameLengthMax = 512
 const reasonLengthMax = 1_024
 const ttlMs = { min: 1_000, max: 30 * 86_400_000 }
 
 const visibleSilences: Visibility<readonly Silence[]> = {
   isOpenTo: (authorizer) =>
-    readsTokens(authorizer) && seesNodes(authorizer) && authorizer.allowsAllBelow('service', 'read', ''),
+    readsTokens(authorizer) &&
+    seesNodes(authorizer) &&
+    seesPeers(authorizer) &&
+    authorizer.allowsAllBelow('service', 'read', ''),
   lacksRows: (all, part) => part.length < all.length,
   async partFor(all, authorizer) {
-    const part = await filterInSteps(all, ({ service, node }) =>
-      service === '' ? seesNode(authorizer, node) : seesService(authorizer, service),
-    )
+    const part = await filterInSteps(all, ({ service, node, peer }) => {
+      if (peer) return seesPeers(authorizer)
+      return service === '' ? seesNode(authorizer, node) : seesService(authorizer, service)
+    })
     return readsTokens(authorizer) ? part : part.map((row) => ({ ...row, description: '' }))
   },
 }
 
 export function listSilences(context: RegistryContext, call: Call): Promise<ApiReply> {
-  const key = call.query.has('service') || call.query.has('node') ? silenceKey(targetIn(call)) : ''
+  const key = parameters.some((name) => call.query.has(name)) ? silenceKey(targetIn(call)) : ''
   const keep = (row: Silence): boolean => key === '' || silenceKey(row) === key
   return read(context, call, {
     query: context.registry.state.table(silenceTable).all(),
@@ -51,12 +68,18 @@ export function listSilences(context: RegistryContext, call: Call): Promise<ApiR
   })
 }
 
-const readBody = object({ ...each(text, 'Service', 'Node', 'Reason'), TTL: duration })
+const readBody = object({ ...each(text, 'Service', 'Node', 'Peer', 'Reason'), TTL: duration })
 
 export async function setSilence(context: RegistryContext, call: Call): Promise<ApiReply> {
   const { registry } = context
-  const { Service: service, Node: node, Reason: reason, TTL } = decodeBody(call.request.body, readBody)
-  const target = checked({ service, node }, 'Service or Node')
+  const {
+    Service: service,
+    Node: node,
+    Peer: peer,
+    Reason: reason,
+    TTL,
+  } = decodeBody(call.request.body, readBody)
+  const target = checked({ service, node, ...(peer && { peer }) }, 'Service, Node or Peer')
   if (reason.trim() === '')
     throw badRequest('a silence needs a Reason, which tells others why alerts are suppressed')
   if (reason.length > reasonLengthMax)
@@ -64,6 +87,9 @@ export async function setSilence(context: RegistryContext, call: Call): Promise<
   if (TTL < ttlMs.min || TTL > ttlMs.max)
     throw badRequest(`TTL is ${formatDurationMs(TTL)}; use a duration from "1s" to "720h", such as "2h"`)
   await authorize(context, call, target)
+  const current = registry.state.formatLevel
+  if (peer && current < gates.peerSilences)
+    throw failure('cluster.too-old', { level: gates.peerSilences, current, servers: 'the older servers' })
   const rows = registry.state.table(silenceTable).rows()
   const count = rows.size + 1
   const countMax = countMaxFor(silencesMax, call.rights, { count, isUrgent: () => false })
@@ -82,14 +108,13 @@ export async function setSilence(context: RegistryContext, call: Call): Promise<
 }
 
 /** Alerts write `prod/cart`, so people copy that. A name may have a slash and may be registered later, so it is not refused. */
-function prefixWarnings(
-  { registry: { state } }: RegistryContext,
-  { service, node }: Target,
-): readonly string[] {
-  const [kind, given] = service === '' ? ['node', node] : ['service', service]
+function prefixWarnings({ registry: { state } }: RegistryContext, target: Target): readonly string[] {
+  const [kind, given] = subjectOf(target)
   const [, namespace = '', name] = /^([^/]+)\/(.+)$/.exec(given) ?? []
   const exists =
-    service === '' ? state.catalog.nodeRecord(node) !== undefined : state.remembersService(service)
+    kind === 'node'
+      ? state.catalog.nodeRecord(given) !== undefined
+      : kind === 'service' && state.remembersService(given)
   if (exists || namespaceFault(namespace)) return []
   return [
     `no ${kind} is called ${JSON.stringify(given)}, so this silences nothing; for one in a namespace, use -namespace=${namespace} -${kind}=${name}, or ?ns=${namespace} in the API`,
@@ -112,26 +137,23 @@ async function authorize({ registry }: RegistryContext, call: Call, target: Targ
   refuseForeign(request, registry.datacenter)
   await registry.readBarrier('default')
   if (rights.areOutdated) await rights.renew()
-  const [resource, name] =
-    target.service === '' ? (['node', target.node] as const) : (['service', target.service] as const)
+  const [kind, subject] = subjectOf(target)
+  const [resource, name] = kind === 'peer' ? (['peering', ''] as const) : [kind, subject]
   if (!rights.allows(resource, 'write', name) && !rights.allows('operator', 'write'))
     throw rights.refusal(resource, 'write', name)
 }
 
 function targetIn({ query }: Call): Target {
-  return checked(
-    { service: query.first('service') ?? '', node: query.first('node') ?? '' },
-    '?service or ?node',
-  )
+  const [service = '', node = '', peer = ''] = parameters.map((name) => query.first(name))
+  return checked({ service, node, peer }, '?service, ?node or ?peering')
 }
 
 function checked(target: Target, fields: string): Target {
-  const { service, node } = target
-  if ((service === '') === (node === ''))
-    throw badRequest(`a silence applies to one service or one node; specify either ${fields}`)
-  if (service.length + node.length > nameLengthMax)
-    throw badRequest(`the name has ${service.length + node.length} characters, and may have ${nameLengthMax}`)
-  if (service === '*' || node === '*')
-    throw badRequest('silences do not support wildcards; specify the name of a service or node')
+  if (!hasOneSubject(target))
+    throw badRequest(`a silence applies to one service, node or peer; specify either ${fields}`)
+  const [kind, name] = subjectOf(target)
+  if (name.length > nameLengthMax)
+    throw badRequest(`the name has ${name.length} characters, and may have ${nameLengthMax}`)
+  if (name === '*') throw badRequest(`silences do not support wildcards; specify the name of a ${kind}`)
   return target
 }

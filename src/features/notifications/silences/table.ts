@@ -1,15 +1,16 @@
-/** The replicated silences: at most one for each service or node. Pure. */
+/** The replicated silences: at most one for each service, node or peer. Pure. */
 import { gates } from '../../../base/format-level.ts'
-import { field, record, stamps } from '../../../records/record.ts'
+import { field, optional, record, stamps } from '../../../records/record.ts'
 import { text, time, type TypeOf } from '../../../records/types.ts'
 import type { StateReader } from '../../../state/index.ts'
 import { table, type Table } from '../../../state/schema/table.ts'
 import { foldCase } from '../../../state/topics.ts'
 
 export const silence = record({
-  /** Exactly one of `service` and `node` is set. */
+  /** Exactly one of `service`, `node` and `peer` is set. */
   service: field('Service', text),
   node: field('Node', text),
+  peer: optional(field('Peer', text)),
   reason: field('Reason', text),
   setAt: field('SetAt', time),
   expiresAt: field('ExpiresAt', time),
@@ -20,12 +21,22 @@ export const silence = record({
   ...stamps,
 })
 export type Silence = TypeOf<typeof silence>
-export type Target = Pick<Silence, 'service' | 'node'>
+export type Target = Pick<Silence, 'service' | 'node' | 'peer'>
+
+export function subjectOf({ service, node, peer }: Target): readonly [kind: keyof Target, name: string] {
+  if (peer) return ['peer', peer]
+  return service === '' ? ['node', node] : ['service', service]
+}
+
+export const hasOneSubject = ({ service, node, peer }: Target): boolean =>
+  [service, node, peer].filter(Boolean).length === 1
 
 export const silencesMax = 10_000
 
-export const silenceKey = ({ service, node }: Target): string =>
-  service === '' ? `node ${foldCase(node)}` : `service ${foldCase(service)}`
+export function silenceKey(target: Target): string {
+  const [kind, name] = subjectOf(target)
+  return `${kind} ${foldCase(name)}`
+}
 
 export const silenceTable: Table<Silence, never, never> = table<Silence>({
   name: 'silence',
@@ -34,13 +45,13 @@ export const silenceTable: Table<Silence, never, never> = table<Silence>({
   command: 92,
   snapshotKind: 92,
   level: gates.silences,
+  levelOf: ({ peer }) => (peer ? gates.peerSilences : gates.silences),
   consul: 'none',
   lostAs: 'silences of notifications',
   decodedAs: 'Silence',
   // Losing silences only makes watches announce more.
   isHistory: true,
-  check: ({ service, node }) =>
-    (service === '') === (node === '') ? 'a silence needs either a Service or a Node' : undefined,
+  check: (row) => (hasOneSubject(row) ? undefined : 'a silence needs either a Service or a Node'),
 })
 
 /** A silence expires on time, even if the leader has not removed it yet. */
