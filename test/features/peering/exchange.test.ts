@@ -1,5 +1,6 @@
 /** How `establish` spends a token. */
 import { expect, test } from 'vitest'
+import type { Cancellation } from '../../../src/base/cancellation.ts'
 import type { Lookup } from '../../../src/base/dial/lookup.ts'
 import { pause } from '../../../src/base/pause.ts'
 import type { Token } from '../../../src/features/peering/core/token.ts'
@@ -24,7 +25,7 @@ const lookup: Lookup = async (host) => (host === 'all' ? ['10.9.0.1', '10.9.0.2'
 async function exchange(
   addresses: string[],
   answerAt: (address: string, atMs: number) => Answer | undefined,
-  fields: Partial<Token> = {},
+  { connectMs = 0, ...fields }: Partial<Token> & { readonly connectMs?: number } = {},
 ) {
   const leader = new Leader()
   const { clock } = leader
@@ -32,11 +33,14 @@ async function exchange(
   clock.advance(beganMs)
   const tried: string[] = []
   const ends: FarEnd[] = []
+  const lives: Cancellation[] = []
   const connect: Connect = async (target, { address, life }) => {
     expect(target).toEqual({ ...route, method: methods.exchange })
     tried.push(address)
+    lives.push(life)
     const answer = answerAt(address, clock.nowMs() - beganMs)
     if (answer === unreachable) await pause(clock, 5_000, life)
+    else if (connectMs > 0) await pause(clock, connectMs, life)
     if (answer === undefined || answer === unreachable) throw new PeerError('closed-port', 'cannot connect')
     const { call, far } = leader.newCall()
     ends.push(far)
@@ -52,6 +56,7 @@ async function exchange(
   )
   await leader.pass(0)
   await clock.advanceUntil(() => outcome !== undefined)
+  expect(lives.filter(({ cancelled }) => !cancelled)).toEqual([])
   return { outcome, tried, ends, seconds: Math.floor((clock.nowMs() - beganMs) / 1_000) }
 }
 
@@ -98,7 +103,7 @@ test('it waits out an election at the peer', async () => {
 
 test.each<[string, Answer | undefined, string, number]>([
   ['a closed port', undefined, 'the port is closed', 5],
-  ['NAT', unreachable, '-server-external-addresses', 6],
+  ['NAT', unreachable, '-server-external-addresses', 5],
   ['silence', silent, 'no reply within 10 s', 12],
   ['an empty secret', '', 'no usable secret', 5],
   ['a long secret', 'x'.repeat(257), 'no usable secret', 5],
@@ -109,7 +114,21 @@ test.each<[string, Answer | undefined, string, number]>([
   expect([secondsMin, secondsMin + 1]).toContain(seconds)
 })
 
+const numbered = (length: number): string[] => Array.from({ length }, (_, at) => `a:${at + 1}`)
+
+test('it reaches a WAN address behind seven silent ones', async () => {
+  const { outcome, seconds } = await exchange([...numbered(7), 'wan:1'], (address) =>
+    address === 'wan:1' ? 'new' : unreachable,
+  )
+  expect([outcome, seconds]).toEqual(['new', 3])
+})
+
+test('an address that takes 4.9 s to connect gets the token once', async () => {
+  const { outcome, ends } = await exchange(['a:1', 'b:1'], () => 'new', { connectMs: 4_900 })
+  const requests = await Promise.allSettled(ends.map(({ channel }) => channel.receive(4_096)))
+  expect([outcome, requests.filter(({ status }) => status === 'fulfilled').length]).toEqual(['new', 1])
+})
+
 test('it starts no attempt after 30 s', async () => {
-  const addresses = Array.from({ length: 20 }, (_, at) => `a:${at + 1}`)
-  expect((await exchange(addresses, () => unreachable)).tried).toHaveLength(7)
+  expect((await exchange(numbered(20), () => silent)).tried).toHaveLength(4)
 })

@@ -12,12 +12,10 @@ import type { DialerRole, Peering } from '../state/peerings.ts'
 import { roundDelayMs, type Connect } from './connect.ts'
 import type { Link, Stream } from './link.ts'
 import { withResolvedNames } from './names.ts'
-import { SlowAddresses } from './slow-addresses.ts'
+import { listedWaitMs, SlowAddresses } from './slow-addresses.ts'
 
 /** A stream that ends sooner does not end the backoff. */
 const stableStreamMs = 5_000
-/** How long an address has to connect, before the next one gets its turn. */
-const listedWaitMs = 500
 
 /** Whether the peer names an address now, or has done so before. */
 type Source = 'listed' | 'earlier'

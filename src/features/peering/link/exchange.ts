@@ -12,10 +12,11 @@ import { decode, encode, methods } from '../protocol/messages.ts'
 import { PeerError, success, withoutSecret } from '../protocol/peer-error.ts'
 import { connect as connectToPeer, roundDelayMs, type Connect } from './connect.ts'
 import { withResolvedNames } from './names.ts'
+import { listedWaitMs, SlowAddresses } from './slow-addresses.ts'
 
 /** An acceptor may first wait for an election. */
 const replyMs = 10_000
-/** No further round starts after the first, and no further attempt after the second. */
+/** After the first, a round starts only for an address that has not failed yet. No attempt starts after the second. */
 const exchangeRetryMs = 5_000
 const exchangeMsMax = 30_000
 
@@ -31,22 +32,39 @@ export async function exchangeSecret(
   const target = { serverName: token.serverName, roots: token.roots, method: methods.exchange }
   const failures = new Map<string, PeerError>()
   const beganMs = clock.nowMs()
+  const elapsedMs = (): number => clock.nowMs() - beganMs
   const life = new Cancellation()
-  do {
-    for await (const address of withResolvedNames(addressesOf(token), { lookup, clock })) {
-      if (clock.nowMs() - beganMs > exchangeMsMax) break
-      try {
-        return await requestSecret(await connect(target, { address, clock, life }), token, clock)
-      } catch (error) {
-        failures.set(address, withoutSecret(error, token.secret))
-      }
-      if (failures.get(address)?.kind === 'denied')
-        throw failure('access.refused', {
-          reason: `the peer refuses the token at ${explainFailures(failures)}`,
-        })
+  const slow = new SlowAddresses(clock, (address) => connect(target, { address, clock, life }))
+  /** These may only be slow, and then get the token in a later round. */
+  const undecided = new Set<string>()
+  const attempt = async (address: string): Promise<string | undefined> => {
+    const noteFailure = (error: unknown): void => {
+      undecided.delete(address)
+      failures.set(address, withoutSecret(error, token.secret))
     }
-    await pause(clock, roundDelayMs(clock.nowMs() - beganMs), life)
-  } while (clock.nowMs() - beganMs < exchangeRetryMs)
+    if (!failures.has(address)) undecided.add(address)
+    const secret = await slow
+      .connect(address, { waitMs: listedWaitMs, onLateFailure: noteFailure })
+      .then((channel) => channel && requestSecret(channel, token, clock))
+      .catch(noteFailure)
+    if (failures.get(address)?.kind === 'denied')
+      throw failure('access.refused', {
+        reason: `the peer refuses the token at ${explainFailures(failures)}`,
+      })
+    return secret ?? undefined
+  }
+  try {
+    do {
+      for await (const address of withResolvedNames(addressesOf(token), { lookup, clock })) {
+        if (elapsedMs() > exchangeMsMax) break
+        const secret = await attempt(address)
+        if (secret) return secret
+      }
+      await pause(clock, roundDelayMs(elapsedMs()), life)
+    } while (elapsedMs() < (undecided.size > 0 ? exchangeMsMax : exchangeRetryMs))
+  } finally {
+    life.cancel()
+  }
   throw failure('api.failed', { reason: `cannot reach the peer at ${explainFailures(failures)}` })
 }
 

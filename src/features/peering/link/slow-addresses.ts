@@ -7,6 +7,9 @@ import { withTimeout } from '../../../base/timeout.ts'
 import type { Channel } from '../protocol/channel.ts'
 import { success } from '../protocol/peer-error.ts'
 
+/** How long an address has to connect, before the next one gets its turn. */
+export const listedWaitMs = 500
+
 interface Patience {
   /** With 0, nobody waits for the connection. */
   readonly waitMs: number
