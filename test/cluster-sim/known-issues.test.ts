@@ -12,10 +12,10 @@ const worker = simulator.newWorker()
 test('with seed 14, a voter that is cut off at its SIGTERM still loses the quorum', async () => {
   const plan = { ...exampleOf('stopping-voter-cut-off', 0), seed: 14 }
   const [replacement, cut] = plan.steps as [Step, Step]
-  // Any change of the agent shifts the time of the signal. A cut at a fixed time would soon miss it, and pass.
+  // Any change of the agent shifts the time of the signal, and who leads then. A fixed cut would soon miss it, and pass.
   const { story } = await worker.attempt({ plan: { ...plan, steps: [replacement] }, bundles })
-  const signalMs = story.findLast(({ text }) => text.includes('gets SIGTERM'))?.atMs ?? Number.NaN
-  const steps = [replacement, { ...cut, atMs: Math.floor(signalMs) - 10 }]
+  const signalMs = story.findLast(({ text }) => text.includes('s3 gets SIGTERM'))?.atMs ?? Number.NaN
+  const steps = [replacement, { ...cut, server: 'first-server' as const, atMs: Math.floor(signalMs) - 10 }]
   const outcome = await worker.attempt({ plan: { ...plan, steps }, bundles })
   expect(storyOf(outcome)).toMatch(/(s\d) is cut off[^\n]*\n[^\n]*\1 gets SIGTERM/)
   const ifFixed = 'if this is fixed, expect the run to pass, and remove the known issue'
