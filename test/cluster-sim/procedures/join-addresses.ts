@@ -250,6 +250,7 @@ export const joinAddresses: Readonly<Record<string, Procedure>> = {
     site.world.network.cut(live.machine, test.machine)
     const gone = site.client('gone', 3, [1]).start()
     await Promise.all([gone.write('test'), live.write('live')])
+    await test.hasNodes('gone test')
     gone.machine.powerOff()
     await test.hasNodes('test')
     const app = site.client('app', 3, [2]).start()
