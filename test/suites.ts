@@ -116,7 +116,9 @@ const changesProcess = /\bvi\.|\bprocess\.(?:chdir|env\b(?!\['\w+'\] \?\? ))|--e
 const mocksModules = /\bvi\.(?:mock|doMock)\(/
 const matching = (pattern: RegExp): string[] =>
   inProcessFiles.filter((file) => pattern.test(readFileSync(join(root, file), 'utf8')))
-const [isolated, mocking] = [matching(changesProcess), matching(mocksModules)]
+/** An RPC server of an earlier file would widen the HTTP/2 windows of the whole process. */
+const needOwnProcess = filesOf('features/peering/transport')
+const [isolated, mocking] = [[...matching(changesProcess), ...needOwnProcess], matching(mocksModules)]
 
 /** The projects of vitest. */
 export const groups = {
