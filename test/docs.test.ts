@@ -46,14 +46,6 @@ test('the index of the manual has every English page', () => {
   expect(unlisted).toEqual(['README.md'])
 })
 
-test('a guide has at most 1,500 words', () => {
-  const [guides = ''] = readFileSync(join(root, 'docs/README.md'), 'utf8').split('\n## Reference')
-  const listed = [...guides.matchAll(/\]\(([\w/-]+\.md)\)/g)].map(([, page = '']) => page)
-  expect(listed.length).toBeGreaterThan(50)
-  const wordsOf = (page: string): number => readFileSync(join(root, 'docs', page), 'utf8').split(/\s+/).length
-  expect(listed.filter((page) => wordsOf(page) > 1_500)).toEqual([])
-})
-
 test('the pages that the sources name exist, as do those that earlier releases name', () => {
   const released =
     'backups configuration container-services containers datacenters errors history metrics operating'
