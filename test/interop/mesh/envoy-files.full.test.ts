@@ -33,6 +33,13 @@ const ways = [
 ].map((way, at) => ({ ...way, port: 8443 + at }))
 const mismatched = { name: 'mismatched', port: 8442 }
 
+function gatewayWith(tls: object): object {
+  const listeners = [...ways, mismatched].map(({ name: Name, port: Port }) =>
+    web({ Name, Port, TLS: { Certificates: [{ Kind: 'file-system-certificate', Name }], ...tls } }),
+  )
+  return gateway(web(), ...listeners)
+}
+
 describe.skipIf(!findProgram('envoy'))('the files of gateways', () => {
   let mesh: EnvoyMesh
   let ca: string
@@ -90,10 +97,7 @@ describe.skipIf(!findProgram('envoy'))('the files of gateways', () => {
     })
     put(copyFileSync, renewed, mismatched.name)
     await mesh.write(inFiles(mismatched.name, filesOf(mismatched.name)))
-    const listeners = [...ways, mismatched].map(({ name: Name, port: Port }) =>
-      web({ Name, Port, TLS: { Certificates: [{ Kind: 'file-system-certificate', Name }] } }),
-    )
-    await mesh.write({ Kind: 'terminating-gateway', Name: 'exit', Services }, gateway(web(), ...listeners))
+    await mesh.write({ Kind: 'terminating-gateway', Name: 'exit', Services }, gatewayWith({}))
     await mesh.register('edge', { Kind: 'api-gateway', Port: 21000 })
     await mesh.register('exit', { Kind: 'terminating-gateway', Port: 21001 })
     await mesh.startEnvoys('edge', 'exit')
@@ -112,8 +116,16 @@ describe.skipIf(!findProgram('envoy'))('the files of gateways', () => {
   test('a new certificate without its key is reported, and the former one stays in use', async () => {
     await eventually('a condition names it', async () => {
       const { Stats } = await mesh.agent.get<{ Stats: { conditions?: object } }>('/v1/agent/self')
-      return /proxy-rejected.*mismatched/.test(JSON.stringify(Stats.conditions ?? {}))
+      return /proxy-outdated.*mismatched.*does not match the key/.test(JSON.stringify(Stats.conditions ?? {}))
     })
+    expect(await uses['Certificate and PrivateKey'](mismatched)).toBe(true)
+  })
+
+  test('the listener of such a certificate can still change', async () => {
+    const modified = (): Promise<number> => mesh.stat('edge', 'listener_manager.listener_modified')
+    const before = await modified()
+    await mesh.write(gatewayWith({ MinVersion: 'TLSv1_3' }))
+    await eventually('every listener has changed', async () => (await modified()) > before + ways.length)
     expect(await uses['Certificate and PrivateKey'](mismatched)).toBe(true)
   })
 })

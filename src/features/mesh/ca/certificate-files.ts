@@ -1,4 +1,5 @@
 /** Tracks the validity dates of certificate files on this host. Files are read in the background, for a later call to return. */
+import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { constants, open } from 'node:fs/promises'
 import type { Clock } from '../../../base/clock.ts'
 import { validitiesIn, type Supplied, type Validity } from './validity.ts'
@@ -43,6 +44,16 @@ export class CertificateFiles {
     for (const path of paths) found.set(path, validitiesIn(await textOf(path).catch(() => '')))
     this.#known = found
     this.#dueMs = this.#clock.nowMs() + rereadMs
+  }
+}
+
+/** False if the agent cannot tell, because it cannot read or parse one of the files. */
+export async function isMismatchedPair(certificatePath: string, keyPath: string): Promise<boolean> {
+  try {
+    const certificate = new X509Certificate(await textOf(certificatePath))
+    return !certificate.checkPrivateKey(createPrivateKey(await textOf(keyPath)))
+  } catch {
+    return false
   }
 }
 

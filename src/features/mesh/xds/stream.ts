@@ -17,6 +17,7 @@ import {
   type Snapshot,
 } from './protocol.ts'
 import { Fallbacks } from './rejections/fallbacks.ts'
+import { mismatchedAmong } from './rejections/mismatched.ts'
 import { Variants } from './rejections/variants.ts'
 import { ReplacedRoutes } from './replaced-routes.ts'
 import type { ResourceType } from '../envoy/resource.ts'
@@ -254,13 +255,20 @@ export class Stream {
   }
 
   #rereadLater(): void {
-    if (!this.#fallbacks.hasFiles || this.#cancellation.cancelled) return
+    if (this.#fallbacks.files().length === 0) return this.#progress.noteMismatched([])
+    if (this.#cancellation.cancelled) return
     this.#cancelReread ??= this.#parts.tools.clock.after(rereadEveryMs, () => {
-      this.#cancelReread = undefined
-      this.#fallbacks.rereadFiles()
-      this.flush()
-      this.#rereadLater()
+      this.#reread().catch((error: unknown) => this.fail(error))
     })
+  }
+
+  async #reread(): Promise<void> {
+    const mismatched = await mismatchedAmong(this.#fallbacks.files())
+    this.#cancelReread = undefined
+    this.#progress.noteMismatched(mismatched)
+    this.#fallbacks.rereadFiles(mismatched)
+    this.flush()
+    this.#rereadLater()
   }
 
   #apply(configuration: Configuration): void {

@@ -1,6 +1,9 @@
 /** The server behind a real port, with a source whose configurations the test writes. */
 import { EventEmitter, on, once } from 'node:events'
+import { copyFileSync, mkdtempSync, rmSync } from 'node:fs'
 import { createServer, type AddressInfo } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { Client, credentials, Metadata, status, type ServiceError } from '@grpc/grpc-js'
 import { expect, onTestFinished, test } from 'vitest'
 import { callOf } from '../../../../src/api/call.ts'
@@ -18,12 +21,18 @@ import { SharedEncoder } from '../../../../src/features/mesh/xds/shared-encoder.
 import type { Configuration, ResourceSource } from '../../../../src/features/mesh/xds/source.ts'
 import { answerMsMax } from '../../../../src/features/mesh/xds/status/progress.ts'
 import { Roster, silenceMsMax } from '../../../../src/features/mesh/xds/status/roster.ts'
-import { deadlineMs, namingMsMax, tokenCheckEveryMs } from '../../../../src/features/mesh/xds/stream.ts'
+import {
+  deadlineMs,
+  namingMsMax,
+  rereadEveryMs,
+  tokenCheckEveryMs,
+} from '../../../../src/features/mesh/xds/stream.ts'
 import type { Caller } from '../../../../src/ports/access.ts'
 import { apiRequest } from '../../../../src/ports/request.ts'
 import type { ClassifiedRequest } from '../../../../src/ports/route.ts'
 import { eventually } from '../../../support/eventually.ts'
 import { ManualClock } from '../../../support/manual-clock.ts'
+import { OpensslAuthority } from '../../../support/openssl.ts'
 
 const cluster = (name: string, json = {}): Resource => ({ type: 'cluster', name, json: { name, ...json } })
 const callerFor = (service: string): Caller => ({
@@ -327,4 +336,46 @@ test('equal resources of different proxies are encoded once', () => {
   const encoded = () => encoder.encodeAll([cluster('a', { type: 'EDS' })]).cluster.get('a')
   expect(encoded()).toBe(encoded())
   expect(() => encoder.encodeAll([cluster('a'), cluster('a', { type: 'EDS' })])).toThrow('two resources')
+})
+
+test('a certificate is resent only while it matches its key, or the agent cannot tell', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'xds-pair-'))
+  onTestFinished(() => rmSync(folder, { recursive: true }))
+  const authority = new OpensslAuthority(folder)
+  const used = authority.issue('used')
+  const renewed = authority.issue('renewed')
+  const secret = (name: string, key: string): Resource => ({
+    type: 'secret',
+    name,
+    json: {
+      name,
+      tls_certificate: { certificate_chain: { filename: used.cert }, private_key: { filename: key } },
+    },
+    fallback: { kind: 'reread', services: [] },
+  })
+  const { connect, publish, clock, server } = await world()
+  const envoy = await connect('web')
+  const type_url = typeUrl(messageNames.secret)
+  async function sentUntilLast(): Promise<string[]> {
+    const names: string[] = []
+    while (!names.includes('unreadable')) {
+      const { nonce, resources } = await envoy.next()
+      envoy.send({ response_nonce: nonce, ...(resources.length > 0 && { type_url }) })
+      names.push(...resources.map(({ name = '' }) => name))
+    }
+    return names
+  }
+  envoy.send({ type_url, resource_names_subscribe: ['site', 'unreadable'] })
+  publish(secret('site', used.key), secret('unreadable', join(folder, 'absent')))
+  expect(await sentUntilLast()).toEqual(['site', 'unreadable'])
+
+  copyFileSync(renewed.cert, used.cert)
+  clock.advance(rereadEveryMs)
+  expect(await sentUntilLast()).toEqual(['unreadable'])
+  expect(server.streams()[0]?.outdated?.reason).toContain('"site" does not match the key file')
+
+  copyFileSync(renewed.key, used.key)
+  clock.advance(rereadEveryMs)
+  expect(await sentUntilLast()).toEqual(['site', 'unreadable'])
+  expect(server.streams()[0]?.outdated?.reason ?? '').not.toContain('does not match')
 })

@@ -81,19 +81,16 @@ export class Fallbacks {
   retry(): void {
     const all = [...this.#refused.values()].filter(({ type }) => type === 'listener' || type === 'cluster')
     for (const { type, name, isEncoded } of all) if (isEncoded) this.#client.offerAgain(type, name)
-    for (const { type, name } of this.#files()) this.#client.offerAgain(type, name)
-  }
-
-  get hasFiles(): boolean {
-    return this.#files().length > 0
+    for (const { type, name } of this.files()) this.#client.offerAgain(type, name)
   }
 
   /** Envoy notices a file that is moved into place, but not one that is overwritten. */
-  rereadFiles(): void {
-    for (const { type, name } of this.#files()) this.#client.resend(type, name)
+  rereadFiles(except: readonly string[] = []): void {
+    for (const { type, name } of this.files()) if (!except.includes(name)) this.#client.resend(type, name)
   }
 
-  #files(): readonly Resource[] {
+  /** The secrets that name files. */
+  files(): readonly Resource[] {
     return this.#resources.filter(({ fallback }) => fallback?.kind === 'reread')
   }
 
@@ -160,8 +157,7 @@ export class Fallbacks {
     for (const [key, { type, name, version, isEncoded }] of this.#refused) {
       const isReplaced = resources[type].get(name)?.version !== version
       // A client may reject a version that it holds, if the files have changed.
-      const isInDoubt =
-        this.#client.isInDoubt(type, name) && this.#files().some((each) => keyOf(each) === key)
+      const isInDoubt = this.#client.isInDoubt(type, name) && this.files().some((each) => keyOf(each) === key)
       const isAccepted = !isInDoubt && this.#client.heldVersionOf(type, name)?.version === version
       if (!isEncoded || !(isReplaced || isAccepted)) continue
       this.#refused.delete(key)

@@ -18,6 +18,7 @@ export class Progress {
   #rejections: readonly TimedRejection[] = []
   #problem: string | undefined
   #isWithheld = false
+  #mismatched: readonly string[] = []
   #outdated: ProxyProblem | undefined
 
   constructor(protocol: Protocol, fallbacks: Fallbacks, wallNowMs: () => number) {
@@ -33,6 +34,11 @@ export class Progress {
   /** Whether an update waits because the permissions of the token are unknown. */
   noteWithheld(isWithheld: boolean): void {
     this.#isWithheld = isWithheld
+  }
+
+  /** The secrets that are not resent, because their certificate does not match their key. */
+  noteMismatched(names: readonly string[]): void {
+    this.#mismatched = names
   }
 
   /** Returns true for a new problem. */
@@ -79,6 +85,8 @@ export class Progress {
     if (rejection) return `it rejected the ${rejection.type} ${some(rejection.names)}: ${rejection.message}`
     if (this.#problem !== undefined) return `the agent cannot build its configuration: ${this.#problem}`
     if (this.#isWithheld) return "an update is on hold until a server can confirm its token's permissions"
+    if (this.#mismatched.length > 0)
+      return `it keeps an old certificate, because the certificate file of ${some(this.#mismatched)} does not match the key file`
     const latestMs = this.#wallNowMs() - answerMsMax
     const late = this.#protocol
       .unanswered()
