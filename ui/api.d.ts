@@ -5326,6 +5326,8 @@ export interface MeshEntry {
       TLSMaxVersion?: string
       /** The cipher suites for TLS 1.2 and older. */
       CipherSuites?: string[]
+      /** The curves for the key exchange, in order of preference. Needs format level 10. */
+      ECDHCurves?: string[]
     }
     /** For calls that it makes. */
     Outgoing?: {
@@ -5335,6 +5337,8 @@ export interface MeshEntry {
       TLSMaxVersion?: string
       /** The cipher suites for TLS 1.2 and older. */
       CipherSuites?: string[]
+      /** The curves for the key exchange, in order of preference. Needs format level 10. */
+      ECDHCurves?: string[]
     }
   }
   /** The handling of requests. */

@@ -121,4 +121,6 @@ export const gates = {
   ownExports: 10,
   /** A silence may name a peer. */
   peerSilences: 10,
+  /** The `mesh` entry may have `ECDHCurves`. */
+  meshCurves: 10,
 } as const

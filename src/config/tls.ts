@@ -181,7 +181,7 @@ function readCiphers(resolver: Resolver, { key, text }: Source, minVersion: TlsV
 }
 
 /** Consul and OpenSSL have the same names for them. */
-const curves = ['X25519MLKEM768', 'X25519', 'P-256', 'P-384', 'P-521']
+export const curves = ['X25519MLKEM768', 'X25519', 'P-256', 'P-384', 'P-521']
 
 function readCurves(resolver: Resolver, { key, text }: Source): string | undefined {
   if (text === '') return undefined

@@ -159,6 +159,7 @@ export const trafficEntries = [
   }),
   entry('mesh', 'Settings of the whole mesh.', {
     ...tlsNotes,
+    ECDHCurves: 'The curves for the key exchange, in order of preference. Needs format level 10.',
     Name: 'Always `mesh`. Responses omit it.',
     TransparentProxy: unsupported,
     AllowEnablingPermissiveMutualTLS: 'Without effect, because permissive mutual TLS is not supported.',

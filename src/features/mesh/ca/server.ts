@@ -1,6 +1,5 @@
 /** The server part of the CA. See `ServerFeature`. */
 import { gates } from '../../../base/format-level.ts'
-import { formatTag, releaseTag } from '../../../agent/membership/tags.ts'
 import { TokenBucket, type Rate } from '../../../agent/token-bucket.ts'
 import type { RegistryContext } from '../../../api/reading/registry-context.ts'
 import { bindFeatureRoutes, type BoundRoute, type Handlers } from '../../../api/routing/route.ts'
@@ -12,6 +11,7 @@ import { meshSettings } from '../settings.ts'
 import { activeRootOf, authorityIn, issuerOf } from './authority.ts'
 import { settingsIn } from './configuration.ts'
 import type { CaSettings } from './api/context.ts'
+import { agentsBelow } from '../older-agents.ts'
 import { CertificateFiles } from './certificate-files.ts'
 import { conditionsOf, promotionConditions, suppliedTo } from './expiry.ts'
 import * as handlers from './api/handlers.ts'
@@ -102,13 +102,7 @@ export async function open({
 /** Consul agents have neither tag, and always send a CSR. Secondary datacenters send their requests only to the primary. */
 export function agentsWithoutProof(
   cluster: Pick<ClusterPorts, 'pool' | 'wan'> | undefined,
-  { datacenter, primaryDatacenter }: { readonly datacenter: string; readonly primaryDatacenter: string },
+  config: { readonly datacenter: string; readonly primaryDatacenter: string },
 ): string[] {
-  const servers = datacenter === primaryDatacenter ? (cluster?.wan?.members() ?? []) : []
-  return [...(cluster?.pool.members() ?? []), ...servers.filter(({ tags }) => tags['dc'] !== datacenter)]
-    .filter(
-      ({ status, tags }) =>
-        status === 'alive' && releaseTag in tags && Number(tags[formatTag]) < gates.vaultCa,
-    )
-    .map(({ name }) => name)
+  return agentsBelow(gates.vaultCa, cluster, config)
 }

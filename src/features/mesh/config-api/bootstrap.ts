@@ -11,12 +11,14 @@ import { changeEntries, levelOfEntry } from '../writes/apply.ts'
 import { decodeEntry, memberOf } from '../entries/decode.ts'
 import { entryLabel, type ConfigEntry } from '../entries/entry.ts'
 import { areModesOn, gatewayModesIn } from '../entries/gateway-modes.ts'
+import type { MeshOptions } from '../entries/primary.ts'
 import { entriesOf } from '../entries/table.ts'
 import { acceptContents, acceptedEntry } from '../entries/validation/validate.ts'
+import { whyUnreadable } from '../writes/unreadable.ts'
 import type { WarningContext } from '../writes/warnings.ts'
 import { findWarnings, logWarnings } from '../writes/warned-write.ts'
 
-interface Parts {
+interface Parts extends Pick<MeshOptions, 'agentsBelow'> {
   readonly registry: Pick<Registry, 'state' | 'write' | 'datacenters'>
   readonly tools: Pick<Tools, 'log'>
   readonly settings: Pick<WarningContext, 'defaultPolicy' | 'domain'>
@@ -60,10 +62,11 @@ export function bootstrapEntries(parts: Parts, all: readonly ConfigEntry[]): Lea
         (entry) => levelOfEntry(entry) > doneLevel && levelOfEntry(entry) <= formatLevel,
       )
       const missing = entries.filter((entry) => !isStored(state, entry))
-      // Release 0.4.0 did not create these entries, and an upgrade must not reroute traffic.
-      const early = areModesOn(state) ? [] : missing.filter((entry) => gatewayModesIn(entry).length > 0)
-      for (const entry of early)
-        warnOf(tools.log, entryLabel(entry), 'it has a MeshGateway.Mode, and the modes are not enabled')
+      const early = missing.filter((entry) => {
+        const reason = whyTooEarly(entry, parts)
+        if (reason) warnOf(tools.log, entryLabel(entry), reason)
+        return reason
+      })
       await createMissing(
         parts,
         entries.filter((entry) => !early.includes(entry)),
@@ -74,6 +77,13 @@ export function bootstrapEntries(parts: Parts, all: readonly ConfigEntry[]): Lea
       logWarnings(tools.log, await runSteps(findWarnings(created, around), 1))
     },
   }
+}
+
+function whyTooEarly(entry: ConfigEntry, { registry, agentsBelow }: Parts): string | undefined {
+  // Release 0.4.0 did not create these entries, and an upgrade must not reroute traffic.
+  if (gatewayModesIn(entry).length > 0 && !areModesOn(registry.state))
+    return 'it has a MeshGateway.Mode, and the modes are not enabled'
+  return whyUnreadable(entry, agentsBelow)
 }
 
 const isStored = (state: Registry['state'], { kind, name }: ConfigEntry): boolean =>

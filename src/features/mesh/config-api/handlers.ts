@@ -35,6 +35,7 @@ import { entryQuery, entryTable } from '../entries/table.ts'
 import { unsupportedKind } from '../entries/unsupported.ts'
 import { patternsBudget } from '../entries/validation/patterns.ts'
 import { acceptContents, acceptInSteps } from '../entries/validation/validate.ts'
+import { whyUnreadable } from '../writes/unreadable.ts'
 import { warnedWrite } from '../writes/warned-write.ts'
 import type { Receipt } from '../../../ports/stamp.ts'
 import { requireWithdrawal } from './exports-in-secondary.ts'
@@ -247,6 +248,10 @@ async function applyChanges(
   const written = changes.flatMap((change) => ('put' in change ? [change.put] : []))
   if (context.registry.state.formatLevel < gates.meshGateways)
     for (const entry of written) refuseGatewayModes(entry)
+  for (const entry of written) {
+    const reason = whyUnreadable(entry, context.agentsBelow)
+    if (reason) throw failure('api.failed', { reason: `${entryLabel(entry)}: ${reason}` })
+  }
   const deleted = changes.flatMap((change) => ('delete' in change ? [change.delete] : []))
   const reply = await warnedWrite(context, { rights, written, deleted }, () =>
     write(context, request, changeEntries(changes, countMax), rights.author),

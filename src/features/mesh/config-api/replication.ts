@@ -9,9 +9,8 @@ import type { ApiReply } from '../../../ports/request.ts'
 import { entryFromJson, entryJson, entryLabel, isEntryKind, type ConfigEntry } from '../entries/entry.ts'
 import { claimedExports, exportsId } from '../entries/exports-claim.ts'
 import { lacksKey } from '../entries/keys.ts'
-import { isApiGatewayKind } from '../entries/kinds/api-gateway.ts'
 import { entryTable } from '../entries/table.ts'
-import { changeEntries } from '../writes/apply.ts'
+import { changeEntries, levelOfEntry } from '../writes/apply.ts'
 import { keyOf, pageBytes, type EntryPage } from './changes.ts'
 import { giveUpOwnEntries } from './own-entries.ts'
 import { changesPath } from './routes.ts'
@@ -64,8 +63,8 @@ function pageOf(reply: ApiReply): Page<ConfigEntry> {
 
 /** Such an entry keeps its old replica, and does not block the replication of other entries. */
 function whyNotCopied(entry: ConfigEntry, formatLevel: number): string | undefined {
-  if (isApiGatewayKind(entry.kind) && formatLevel < gates.apiGateways)
-    return `${entryLabel(entry)} needs format level ${gates.apiGateways}; upgrade the servers of this datacenter`
+  if (levelOfEntry(entry) > Math.max(formatLevel, gates.configEntries))
+    return `${entryLabel(entry)} needs format level ${levelOfEntry(entry)}; upgrade the servers of this datacenter`
   if (!lacksKey(entry)) return undefined
   return `${entryLabel(entry)} was replicated without its key; give acl.tokens.replication mesh = "write" or acl = "write"`
 }

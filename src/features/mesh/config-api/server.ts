@@ -5,9 +5,11 @@ import { bindFeatureRoutes, type Handlers } from '../../../api/routing/route.ts'
 import { stopAll } from '../../../base/stop.ts'
 import { settingsOf } from '../../../config/feature-settings.ts'
 import type { ConditionSource } from '../../../ports/conditions.ts'
+import type { ClusterPorts } from '../../../server/tasks.ts'
 import type { FeatureOnServer, ServerPorts } from '../../feature.ts'
 import type { GatewayConditions } from '../api-gateway/conditions.ts'
 import { serverDefault } from '../intentions/server-default.ts'
+import { agentsBelow } from '../older-agents.ts'
 import { entriesMax } from '../writes/apply.ts'
 import { bootstrapEntries, usableEntries } from './bootstrap.ts'
 import * as handlers from './handlers.ts'
@@ -51,12 +53,21 @@ export async function open(server: ServerPorts): Promise<FeatureOnServer> {
   server.conditions.add(gatewayConditions(registry))
   const [defaultPolicy, { domain }] = [serverDefault(config, registry.state), config.dns]
   server.replicator?.add(replicatedEntries(registry))
+  let cluster: ClusterPorts | undefined
+  const older = { agentsBelow: (level: number): string[] => agentsBelow(level, cluster, config) }
   const tasks = () => [
     markOwnEntries(registry),
-    bootstrapEntries({ registry, tools, settings: { defaultPolicy: defaultPolicy(), domain } }, entries),
+    bootstrapEntries(
+      { registry, tools, settings: { defaultPolicy: defaultPolicy(), domain }, ...older },
+      entries,
+    ),
   ]
   return {
-    handlers: entryHandlers({ primaryDatacenter: primary, defaultPolicy, domain }),
+    handlers: entryHandlers({ primaryDatacenter: primary, defaultPolicy, domain, ...older }),
+    whileServer(ports) {
+      cluster = ports
+      return () => (cluster = undefined)
+    },
     ...(isPrimary && { whileLeader: (repeat) => stopAll(tasks().map(repeat)) }),
   }
 }

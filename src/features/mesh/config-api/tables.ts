@@ -5,7 +5,13 @@ import { count, text } from '../../../records/types.ts'
 import { table, type CommandDeclaration, type Table } from '../../../state/schema/table.ts'
 import { referencesOf } from '../entries/references.ts'
 import { changeIntention, mayDeny } from '../intentions/change.ts'
-import { applyEntryChanges, entryGrowth, levelOfEntry, type ChangeEntriesCommand } from '../writes/apply.ts'
+import {
+  applyEntryChanges,
+  entryGrowth,
+  levelOfChanges,
+  levelOfEntry,
+  type ChangeEntriesCommand,
+} from '../writes/apply.ts'
 import { consulForm } from './consul/snapshot.ts'
 import { configEntry, entryJson, entryLabel, type EntryData } from '../entries/entry.ts'
 import { claimTable } from '../entries/exports-claim.ts'
@@ -16,6 +22,7 @@ const changeEntries: CommandDeclaration<ChangeEntriesCommand> = {
   type: 'change-entries',
   number: 100,
   level: gates.configEntries,
+  levelFor: levelOfChanges,
   meter: 'config_entry.apply',
   apply: applyEntryChanges,
   growth: ({ changes }, state) => entryGrowth(changes, state),

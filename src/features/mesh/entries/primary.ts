@@ -3,7 +3,7 @@ import { askInPrimary } from '../../../api/remote-datacenter.ts'
 import type { RegistryContext } from '../../../api/reading/registry-context.ts'
 import type { Run } from '../../../api/routing/route.ts'
 
-export interface MeshContext extends RegistryContext {
+export interface MeshContext extends RegistryContext, Pick<MeshOptions, 'agentsBelow'> {
   readonly primaryDatacenter: string
   /** The DNS domain. */
   readonly domain: string
@@ -25,6 +25,8 @@ export interface MeshOptions {
   /** The default for intentions. If absent, the ACL default policy applies. */
   readonly defaultPolicy?: () => MeshContext['defaultPolicy']
   readonly domain?: string
+  /** The names of the agents that do not support a format level. */
+  readonly agentsBelow?: ((level: number) => readonly string[]) | undefined
 }
 
 export function meshContext(core: RegistryContext, options: MeshOptions): MeshContext {
@@ -33,6 +35,7 @@ export function meshContext(core: RegistryContext, options: MeshOptions): MeshCo
     ...core,
     primaryDatacenter,
     domain,
+    agentsBelow: options.agentsBelow,
     get defaultPolicy() {
       return options.defaultPolicy?.() ?? core.defaultPolicy
     },

@@ -78,6 +78,7 @@ export function tlsParameters(given: MeshTls | undefined, defaultMaximum?: strin
     tls_minimum_protocol_version: version(given?.tlsMinVersion),
     tls_maximum_protocol_version: version(given?.tlsMaxVersion) ?? defaultMaximum,
     cipher_suites: given?.cipherSuites.map(opensslName),
+    ecdh_curves: given?.ecdhCurves,
   }
 }
 

@@ -30,7 +30,7 @@ export function contextOptions(
     maxVersion: versionOf(offer.max),
     ciphers: [tls13Suites, ...allowed].join(':'),
     // The default list starts with a post-quantum key exchange, which makes every handshake much slower.
-    ecdhCurve: 'X25519:P-256:P-384',
+    ecdhCurve: mesh?.tls?.[direction]?.ecdhCurves?.join(':') ?? 'X25519:P-256:P-384',
   }
 }
 

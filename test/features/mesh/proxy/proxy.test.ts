@@ -343,6 +343,13 @@ test('the mesh entry sets the lowest version of TLS', async () => {
   expect(await exchange(dial(port, leaves.web))).toBe('db:hello')
 })
 
+test('the mesh entry sets the curves', async () => {
+  const mesh = entryFromJson('mesh', { Kind: 'mesh', TLS: { Incoming: { ECDHCurves: ['P-521'] } } })
+  const { port } = await startDb('db', {}, { mesh })
+  expect(await exchange(dial(port, leaves.web, { ecdhCurve: 'X25519' }))).not.toContain('db:')
+  expect(await exchange(dial(port, leaves.web, { ecdhCurve: 'P-521' }))).toBe('db:hello')
+})
+
 test('an upstream with a splitter is refused, and settings without effect are logged once', async () => {
   const db = await startDb()
   const address = nextAddress()

@@ -1,10 +1,10 @@
 /** Mesh-wide settings. The entry's name is always `mesh`, and is omitted from JSON. */
-import { field } from '../../../../records/record.ts'
-import { flag, text, type TypeOf } from '../../../../records/types.ts'
+import { field, optional } from '../../../../records/record.ts'
+import { flag, text, texts, type TypeOf } from '../../../../records/types.ts'
 import { entryRecord, kindAndName, metaAndIndexes, omitEmpty, optionalObject } from './fields.ts'
 import { tlsParameters } from './shared.ts'
 
-const meshTls = entryRecord(tlsParameters)
+const meshTls = entryRecord({ ...tlsParameters, ecdhCurves: optional(field('ECDHCurves', texts)) })
 export type MeshTls = TypeOf<typeof meshTls>
 
 const requestNormalization = entryRecord({
@@ -53,3 +53,8 @@ export const meshEntry = entryRecord({
   ...metaAndIndexes,
 })
 export type MeshEntry = TypeOf<typeof meshEntry>
+
+export function hasCurves(entry: { readonly kind: string }): boolean {
+  const tls = entry.kind === 'mesh' ? (entry as MeshEntry).tls : undefined
+  return Boolean(tls?.incoming?.ecdhCurves ?? tls?.outgoing?.ecdhCurves)
+}

@@ -1,4 +1,5 @@
 /** Validation of TLS versions and cipher suites. Envoy accepts settings with which no handshake can succeed. */
+import { curves } from '../../../../config/tls.ts'
 import type { GatewayTls } from '../kinds/ingress-gateway.ts'
 import type { MeshEntry, MeshTls } from '../kinds/mesh.ts'
 import { oneOf, type Problems } from './rules.ts'
@@ -29,6 +30,9 @@ export function* tlsProblems(tls: MeshTls | undefined): Problems {
   if (min === 'TLSv1_3' && tls.cipherSuites.length > 0)
     yield 'CipherSuites only apply to TLS 1.2 and older, and TLSMinVersion is "TLSv1_3"; remove them'
   for (const suite of tls.cipherSuites) yield* oneOf('CipherSuites', suite || ' ', cipherSuites)
+  const { ecdhCurves = [] } = tls
+  for (const curve of ecdhCurves) yield* oneOf('ECDHCurves', curve || ' ', curves)
+  if (new Set(ecdhCurves).size < ecdhCurves.length) yield 'ECDHCurves names a curve twice; name each once'
 }
 
 /** What one side of a connection offers, including Envoy's defaults. Versions are indexes into the version list. */
@@ -87,7 +91,22 @@ export function meshHandshakeFault(tls: MeshEntry['tls']): string | undefined {
     return `Incoming allows versions ${rangeOf(server)}, and Outgoing ${rangeOf(client)}; set TLSMinVersion and TLSMaxVersion so that they share one`
   const shared = server.suites.filter((suite) => client.suites.includes(suite))
   const fault = suiteFault(version, shared, true)
-  return fault && `${fault} to Incoming and Outgoing`
+  return fault ? `${fault} to Incoming and Outgoing` : curveFault(tls, version)
+}
+
+/** The curves that every supported Envoy offers by default. */
+const envoyCurves = ['X25519', 'P-256']
+
+function curveFault(tls: MeshEntry['tls'], version: number): string | undefined {
+  const accepted = tls?.incoming?.ecdhCurves ?? envoyCurves
+  const offered = tls?.outgoing?.ecdhCurves ?? envoyCurves
+  const isUsable = (curve: string): boolean => version === tls13 || curve !== 'X25519MLKEM768'
+  if (!accepted.some((curve) => offered.includes(curve) && isUsable(curve)))
+    return `ECDHCurves of Incoming and Outgoing share no curve for ${versions[version]}; add X25519 to both`
+  // Below TLS 1.3, the caller's list also limits the curve of the certificate's key.
+  if (version < tls13 && !offered.includes('P-256'))
+    return `with ${versions[version]}, callers need the curve of the mesh's keys; add P-256 to ECDHCurves of Outgoing`
+  return undefined
 }
 
 /** Each listener setting overrides the gateway's setting. */
