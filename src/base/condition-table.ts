@@ -291,6 +291,10 @@ export const conditionTable = {
     'The [container engine](container-services.md) is not responding. Container services are left unchanged',
     "Start Docker, or fix `DOCKER_HOST` or the socket's permissions",
   ),
+  'container-refused': action(
+    'A running container has services but no namespace, so [the guard](reference/namespace-ports.md#files-watches-and-containers) does not register them, or would not without the trial',
+    'Create the container again with the label `proconsul.namespace`',
+  ),
   'kubernetes-unreachable': action(
     '[Kubernetes](reference/kubernetes.md#failures-and-configuration-changes) is not responding. Registered pods are left unchanged, and another agent may take over the sync',
     'Check the API server, the kubeconfig and [the permissions](kubernetes.md#permissions)',

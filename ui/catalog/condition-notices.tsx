@@ -36,6 +36,7 @@ const titles = [
   [/^shared-name-empty$/, 'ofSharedNameEmpty'],
   [/^(?:address-lost|host-changed)$/, 'ofChangedHost'],
   [/^proxy-/, 'ofProxy'],
+  [/^container-refused$/, 'ofRefusedContainers'],
   [/^docker-/, 'ofEngine'],
   [/^kubernetes-/, 'ofKubernetes'],
   [/^(?:probes|external-checks)-/, 'ofChecks'],

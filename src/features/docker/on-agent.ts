@@ -1,7 +1,7 @@
 /** Connects the engine watcher to the agent's services. */
 import type { LocalAgent } from '../../ports/local-services.ts'
 import { pathIn } from '../../namespaces/agent/folders.ts'
-import { defaultNamespace } from '../../base/rules/namespace.ts'
+import { defaultNamespace, type PortRule } from '../../base/rules/namespace.ts'
 import { Reconcilers } from './reconcilers.ts'
 import { type EngineAddress, engineAddress } from '../../agent/local/docker-engine.ts'
 import { dialErrorText } from '../../agent/local/probes/dial.ts'
@@ -68,6 +68,7 @@ export function openDocker(
       services.all().flatMap(({ unconfirmed }) => [...unconfirmed]),
     )
     agent.conditions.add(() => (condition ? [condition] : []))
+    agent.conditions.add(() => refusals(services, agent.config.portRule))
     metrics.gauge('docker.containers', () => services.sum((each) => each.containerCount()))
     metrics.gauge('docker.problems', () => services.sum((each) => each.problemCount()))
     log.info('registering containers', { engine: engine.text })
@@ -129,4 +130,16 @@ function unreachable({ text }: EngineAddress, error: Error): Condition {
     code: 'docker-unreachable',
     message: `The agent cannot watch the container engine at ${text} (${reason}), so container services are left unchanged. ${remedy}`,
   }
+}
+
+const refusedShownMax = 5
+
+/** A deployment that drops the label looks like an orderly stop, so no other alert would fire. */
+function refusals(services: Reconcilers, { isTrial }: PortRule): readonly Condition[] {
+  const names = services.all().flatMap((each) => each.refusedNames())
+  if (names.length === 0) return []
+  const shown = names.toSorted().slice(0, refusedShownMax).join(', ')
+  const more = names.length > refusedShownMax ? ` and ${names.length - refusedShownMax} more` : ''
+  const message = `strict_namespaces ${isTrial ? 'would refuse' : 'refuses'} the services of containers without a namespace: ${shown}${more}. Create them again with a label such as proconsul.namespace=default`
+  return [{ code: 'container-refused', message }]
 }

@@ -31,6 +31,8 @@ export interface Plan {
   readonly services: readonly PlannedService[]
   /** Each problem names the label, its value and the remedy. */
   readonly problems: readonly string[]
+  /** The guard refuses its services, or would without the trial. */
+  readonly isRefused?: boolean
 }
 
 export const servicesMax = 256
@@ -44,7 +46,7 @@ export function planOf(container: Container, site: Site): Plan {
   if (site.portRule?.kind !== 'naming' || container.namespace || plan.services.length === 0) return plan
   const { isTrial } = site.portRule
   const problem = `it has no namespace, which strict_namespaces ${isTrial ? 'would refuse' : 'refuses'}; add a label such as proconsul.namespace=default`
-  return { services: isTrial ? plan.services : [], problems: [problem, ...plan.problems] }
+  return { services: isTrial ? plan.services : [], problems: [problem, ...plan.problems], isRefused: true }
 }
 
 function planServices(container: Container, site: Site): Plan {

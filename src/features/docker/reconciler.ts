@@ -74,6 +74,13 @@ export class Reconciler {
     return [...this.#entries.values()].reduce((sum, { problems }) => sum + problems.size, 0)
   }
 
+  /** The names of the containers that the guard refuses. */
+  refusedNames(): readonly string[] {
+    return [...this.#entries.values()].flatMap(({ container, plan }) =>
+      plan.isRefused ? container.name : [],
+    )
+  }
+
   setContainer(id: string, container: Container | undefined, ending?: Ending): void {
     // A container that was stopped may still exit with an error.
     if (ending && !this.#endings.has(id)) this.#endings.set(id, ending)

@@ -40,4 +40,20 @@ test.each([
   await agent.until(() => agent.placed() === placed && agent.warnings.length >= verbs.length)
   expect(agent.placed()).toBe(placed)
   expect(agent.warnings).toEqual(verbs.map((verb) => expect.stringMatching(`plain.*${verb}; add a label`)))
+  expect(agent.conditions()).toEqual(
+    verbs.map((verb) => ({
+      code: 'container-refused',
+      message: expect.stringMatching(`${verb} .*: plain\\.`),
+    })),
+  )
+  engine.set('plain', { ...inside(''), status: 'exited' }, 'die')
+  await agent.until(() => agent.conditions().length === 0)
+})
+
+test('the condition names five refused containers, and counts the others', async () => {
+  const { engine } = await aHost()
+  for (const name of 'gfedcba') engine.set(name, inside(''))
+  const agent = await anAgent(engine, { hcl: 'strict_namespaces = true' })
+  await agent.until(() => agent.warnings.length === 7)
+  expect(agent.conditions()[0]?.message).toContain(': a, b, c, d, e and 2 more.')
 })

@@ -192,6 +192,7 @@ export const texts = {
   ofDescriptors: 'An agent is refusing connections',
   ofWriting: 'An agent cannot write its files',
   ofChangedHost: 'The name or addresses of the host have changed',
+  ofRefusedContainers: 'Containers have no namespace',
   ofEngine: 'The container engine cannot be reached',
   ofKubernetes: 'The Kubernetes sync needs attention',
   ofChecks: 'Some checks are not running correctly',

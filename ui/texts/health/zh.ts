@@ -183,6 +183,7 @@ export const texts: Translation<typeof english> = {
   ofDescriptors: 'Agent 正在拒绝连接',
   ofWriting: 'Agent 无法写入文件',
   ofChangedHost: '主机的名称或地址已改变',
+  ofRefusedContainers: '容器未指定命名空间',
   ofEngine: '无法连接容器引擎',
   ofKubernetes: '与 Kubernetes 的同步需要处理',
   ofChecks: '部分健康检查未正常运行',
