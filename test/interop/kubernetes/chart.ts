@@ -242,6 +242,17 @@ export function testChart(apiServer: () => ApiServer): void {
     })
   })
 
+  test("the manual's example for listeners refuses nobody, and gives production its own ports", () => {
+    const [, section = ''] = read('docs/reference/kubernetes.md').split('### Namespace listeners')
+    const values = parse(/```yaml\n([^`]*)/.exec(section)?.[1] ?? '')
+    expect(Object.keys(values.servers.config)).toEqual(['strict_namespaces_trial', 'namespace_listeners'])
+    const manifests = render({ ...least, ...values })
+    expect(manifests.flatMap(({ spec }) => spec?.template?.spec ?? []).flatMap(complaintsAbout)).toEqual([])
+    const [api, dns] = manifests.filter(({ kind }) => kind === 'Service')
+    expect(api?.spec).toMatchObject({ ports: expect.arrayContaining([{ name: 'http-8520', port: 8520 }]) })
+    expect(dns?.spec).toMatchObject({ ports: expect.arrayContaining([{ name: 'dns-8620', port: 8620 }]) })
+  })
+
   test('only servers get the first token and their certificate', () => {
     const holders = render(most).filter((manifest) =>
       /firsttoken|servertls|serverconfig/.test(JSON.stringify(manifest)),
