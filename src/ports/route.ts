@@ -102,6 +102,8 @@ export interface RouteFacts {
   readonly namespaces?: 'each' | 'default-only' | 'shared' | 'unless-named' | 'unless-existing'
   /** A shared write that applications need, such as a login. Namespace listeners refuse all other shared writes. */
   readonly isForPrograms?: boolean
+  /** The reply is a list of namespaces, of which a fixed port shows only its own. */
+  readonly listsNamespaces?: boolean
   /** A shared write that can harm every namespace. At these kinds of strict port, its caller must name `default`. */
   readonly needsDefaultAt?: readonly ('fixed' | 'naming')[]
   /** The objects in the body whose `Namespace` chooses, as paths such as `Service.Check`. Empty is the body itself. */

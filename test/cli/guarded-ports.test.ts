@@ -5,6 +5,8 @@ import { jsonReply, textReply } from '../../src/api/replies.ts'
 import { silentLogger } from '../../src/base/logger.ts'
 import { silentMetrics } from '../../src/base/metrics.ts'
 import { fixedPort, openPort, type PortRule } from '../../src/base/rules/namespace.ts'
+import { AgentApi } from '../../src/cli/agent-api.ts'
+import { listClusterServices } from '../../src/cli/backup/cluster-services.ts'
 import { Refusals } from '../../src/namespaces/agent/refusals.ts'
 import { selectNamespace } from '../../src/namespaces/api/select.ts'
 import type { ClassifiedHandler } from '../../src/ports/route.ts'
@@ -17,6 +19,7 @@ const rules = {
   open: openPort('default'),
   'open for dev': openPort('dev'),
   fixed: fixedPort('dev'),
+  'fixed to default': fixedPort('default'),
   naming: { kind: 'naming', namespace: 'default', isTrial: false },
   trial: { kind: 'naming', namespace: 'default', isTrial: true },
 } satisfies Record<string, PortRule>
@@ -31,6 +34,7 @@ async function portOf(first: Kind, later = first) {
   const answer: ClassifiedHandler = async ({ namespace = 'default', path }) => {
     served.push(`${namespace} ${path}`)
     if (/connect|session/.test(path)) return textReply(500, 'No cluster leader')
+    if (path === '/v1/namespaces') return jsonReply([{ Name: 'default' }, { Name: 'dev' }, { Name: 'prod' }])
     return jsonReply(path === '/v1/agent/self' ? { Config: { NodeName: 'n' } } : [])
   }
   const handler: ClassifiedHandler = (request) =>
@@ -59,7 +63,13 @@ async function portOf(first: Kind, later = first) {
     expect(await run(line, reached)).toMatchObject({ code: 0 })
     await reached
   }
-  return { run, runUntil, served, reports: () => refusals.conditions() }
+  return {
+    address: environment.CONSUL_HTTP_ADDR,
+    run,
+    runUntil,
+    served,
+    reports: () => refusals.conditions(),
+  }
 }
 
 const proxy = 'connect proxy -service=web -upstream=db:9191'
@@ -134,4 +144,16 @@ test.each([
   ['fixed', 'kv delete -recurse p', 'Only this port chose "dev"'],
 ] as const)('at a %s port, %s says: %s', async (kind, line, text) => {
   expect(await (await portOf(kind)).run(line)).toMatchObject(saying(1, text))
+})
+
+test('a fixed port lists only its namespace, except to our commands', async () => {
+  const { address, run } = await portOf('fixed')
+  expect(await (await fetch(`http://${address}/v1/namespaces`)).json()).toEqual([{ Name: 'dev' }])
+  expect(JSON.parse((await run('namespace list -format=json')).stdout)).toHaveLength(3)
+})
+
+test('at a fixed port, a restore does not take the cluster services of default for all', async () => {
+  const { address } = await portOf('fixed to default')
+  const api = new AgentApi({ flags: { 'http-addr': address }, environment: {}, errorPrefix: '' })
+  expect(await listClusterServices(api)).toBeUndefined()
 })

@@ -66,6 +66,8 @@ export const namespaces: Topic = {
       replies,
     }),
     operation('listNamespaces', 'GET /v1/namespaces', 'List namespaces', {
+      details:
+        'A port that serves one namespace lists only that one, unless the request has the header `X-Proconsul-Observer`.',
       needs: '`operator:read`, or any right in a namespace; the others are left out',
       read: 'blocking',
       returns: list(namespace, 'By name, including `default`.'),

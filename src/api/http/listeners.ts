@@ -2,7 +2,7 @@
 import type { Socket } from 'node:net'
 import type { ClientConnections } from '../../base/net/client-connections.ts'
 import { blameListener } from '../../base/net/listener-failure.ts'
-import { fixedPort } from '../../base/rules/namespace.ts'
+import { listenerPort } from '../../base/rules/namespace.ts'
 import type { Shutdown } from '../../base/shutdown.ts'
 import type { AgentConfig } from '../../config/config.ts'
 import type { Tools } from '../../ports/tools.ts'
@@ -67,7 +67,7 @@ export async function startListeners(parts: Parts, config: Settings, shutdown: S
   // These stay on the main thread. A thread's cache cannot tell listeners apart, and would give prod's answer to dev.
   for (const { namespace, protocol, host, port } of config.namespaceListeners) {
     if (protocol === 'dns') continue
-    const listener = fixedPort(namespace)
+    const listener = listenerPort(namespace)
     const own: typeof handler = (request) => handler({ ...request, listener })
     const settings = {
       host,

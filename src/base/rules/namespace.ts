@@ -63,10 +63,13 @@ export interface PortRule {
   readonly namespace: string
   /** The port only reports what it would refuse. */
   readonly isTrial: boolean
+  /** It is one of `namespace_listeners`, and not an ordinary port. */
+  readonly isListener?: true
 }
 
 export const openPort = (namespace: string): PortRule => ({ kind: 'open', namespace, isTrial: false })
 export const fixedPort = (namespace: string): PortRule => ({ kind: 'fixed', namespace, isTrial: false })
+export const listenerPort = (namespace: string): PortRule => ({ ...fixedPort(namespace), isListener: true })
 
 /** `named` is undefined if the caller has named no namespace. A trial does not count here. */
 export function portServes({ kind, namespace }: PortRule, named: string | undefined): boolean {

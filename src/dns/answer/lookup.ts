@@ -1,6 +1,5 @@
 /** Finds the records for a name, and prepares the answer. */
 import { isOfAgent } from '../../base/rules/agent-node.ts'
-import { onlyNamespaceOf } from '../../base/rules/namespace.ts'
 import { isRefused, serversName } from './guard.ts'
 import { choiceOf, fits, hasNamesBelow, hasTag, isAddressType } from './selection.ts'
 import { ownBytes } from '../../base/own-bytes.ts'
@@ -132,8 +131,11 @@ export class Lookup {
 
   /** The namespace for the names that an answer points to. Undefined if neither the query nor the agent has one. */
   #labelFor({ nsLabel, directory }: Request): string | undefined {
-    // A resolver may follow the name at a port that needs a label, so a fixed port adds even `default.ns`.
-    return nsLabel ?? directory.namespace ?? (directory.rule && onlyNamespaceOf(directory.rule))
+    // The host's resolver may follow a listener's answer at a port that needs a label, so a listener adds even
+    // `default.ns`. The ordinary port must not. Certificates have the names that it gave before the guard, and
+    // every client that verifies a target would fail after a trial that reported nothing.
+    const { namespace, rule } = directory
+    return nsLabel ?? namespace ?? (rule?.isListener ? rule.namespace : undefined)
   }
 
   #read<T>(query: Query<T | Pending>): T | undefined {

@@ -7,7 +7,8 @@
  */
 import { failure } from '../../base/failure.ts'
 import { defaultNamespace, portServes, type PortRule } from '../../base/rules/namespace.ts'
-import type { ClassifiedRequest } from '../../ports/route.ts'
+import type { ApiReply } from '../../ports/request.ts'
+import { observerHeader, type ClassifiedRequest } from '../../ports/route.ts'
 import { namesOutsideBody } from './named.ts'
 
 /** For a route that is not shared. `named` is undefined unless the caller has named a namespace. */
@@ -34,4 +35,19 @@ export function errorForSharedRoute({ kind }: PortRule, request: ClassifiedReque
   if (namesOutsideBody(request).some(({ name }) => name === defaultNamespace)) return undefined
   const reason = `${method} ${route.pattern} can affect any namespace, and this agent has strict_namespaces; confirm it with -namespace=default or ?ns=default`
   return failure('namespace.required', { reason })
+}
+
+/**
+ * A program such as consul-esm asks each listed namespace, and gives up its whole pass at the first refusal. So a
+ * fixed port lists only what it serves. The web UI and our commands get all: with a shortened list, a restore would
+ * report on one namespace as if there were no others.
+ */
+export function bodyAtFixedPort(
+  only: string,
+  { route, headers }: ClassifiedRequest,
+  reply: ApiReply,
+): Buffer {
+  if (!route.listsNamespaces || reply.status !== 200 || observerHeader in headers) return reply.body
+  const all = JSON.parse(reply.body.toString()) as readonly { readonly Name: string }[]
+  return Buffer.from(JSON.stringify(all.filter(({ Name }) => Name === only)))
 }

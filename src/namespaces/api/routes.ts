@@ -10,7 +10,7 @@ export const existencePath = '/v1/internal/namespace'
 
 export const namespaceRoutes: readonly FeatureRoute<typeof handlers, handlers.NamespaceContext>[] = [
   ...sharing({ namespaces: 'shared', permission: 'by-record' }, [
-    get('/v1/namespaces', (api) => api.listNamespaces),
+    get('/v1/namespaces', (api) => api.listNamespaces, { listsNamespaces: true }),
     get('/v1/namespace/', (api) => api.readNamespace),
   ]),
   ...sharing({ namespaces: 'shared', permission: operatorWrite }, [

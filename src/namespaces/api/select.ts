@@ -18,7 +18,7 @@ import {
 } from '../../base/rules/namespace.ts'
 import { replyOf, type ApiReply } from '../../ports/request.ts'
 import type { ClassifiedHandler, ClassifiedRequest } from '../../ports/route.ts'
-import { errorForName, errorForSharedRoute } from './guard.ts'
+import { bodyAtFixedPort, errorForName, errorForSharedRoute } from './guard.ts'
 import {
   consulNamespaceHeader,
   namesOutsideBody,
@@ -58,7 +58,7 @@ export function selectNamespace(parts: SelectionParts, inDefault: ClassifiedHand
     return answered.then((reply) => {
       const headers: Record<string, string> = { ...reply.headers, [onlyNamespaceHeader]: only }
       if (isShared && request.listener) headers[listenerHeader] = 'true'
-      return { ...reply, headers }
+      return { ...reply, headers, body: bodyAtFixedPort(only, request, reply) }
     })
   }
 }

@@ -2,7 +2,7 @@
 import { silentMetrics } from '../../base/metrics.ts'
 import { codeOf } from '../../base/error-code.ts'
 import { failure } from '../../base/failure.ts'
-import { fixedPort, splitNamespacePrefix, type PortRule } from '../../base/rules/namespace.ts'
+import { listenerPort, splitNamespacePrefix, type PortRule } from '../../base/rules/namespace.ts'
 import type { DnsConfig } from '../../config/dns.ts'
 import type { Directory } from '../../dns/directory/directory.ts'
 import { RemoteDirectory } from '../../dns/directory/remote-directory.ts'
@@ -72,7 +72,7 @@ export function openSources<Content>(
   return {
     ...root,
     directory: new NamespacedDirectory(all, rule),
-    forListener: (namespace) => new NamespacedDirectory(all, fixedPort(namespace)),
+    forListener: (namespace) => new NamespacedDirectory(all, listenerPort(namespace)),
     rights: root.rights && {
       get pending() {
         return root.rights?.pending

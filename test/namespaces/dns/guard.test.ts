@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { fixedPort, type PortRule } from '../../../src/base/rules/namespace.ts'
+import { fixedPort, listenerPort, type PortRule } from '../../../src/base/rules/namespace.ts'
 import { namespacedDns } from './world.ts'
 
 const naming: PortRule = { kind: 'naming', namespace: 'default', isTrial: false }
@@ -21,13 +21,8 @@ test.each([
   ['service', '', '', ''],
   ['service.prod.ns', '', '', ''],
   ['0a000209.addr', '10.0.2.9', '10.0.2.9', '10.0.2.9'],
-  [
-    '10.0.0.1',
-    'server.node.dev.ns.dc1.dc.consul',
-    'server.node.default.ns.dc1.dc.consul',
-    'server.node.dc1.consul',
-  ],
-  ['10.0.0.9', none, 'app.node.default.ns.dc1.dc.consul', no],
+  ['10.0.0.1', 'server.node.dev.ns.dc1.dc.consul', 'server.node.dc1.consul', 'server.node.dc1.consul'],
+  ['10.0.0.9', none, 'app.node.dc1.consul', no],
   ['10.9.9.9', none, none, none],
 ])('%s gives %s, %s and %s; a trial only reports', async (name, ...expected) => {
   for (const [at, rule] of [fixedPort('dev'), fixedPort('default'), naming].entries()) {
@@ -44,6 +39,26 @@ test.each([
     }
   }
 })
+
+test.each([
+  ['web.service', 'SRV', 'app.node.dc1.consul', 'app.node.default.ns.dc1.dc.consul'],
+  ['named.service', 'SRV', 'app.node.dc1.consul', 'app.node.dc1.default.ns.consul'],
+  ['named.service', 'CNAME', 'app.node.dc1.consul', 'app.node.dc1.default.ns.consul'],
+  ['10.0.0.9', 'PTR', 'app.node.dc1.consul', 'app.node.default.ns.dc1.dc.consul'],
+] as const)(
+  'the target of %s %s is %s at the ordinary port, and %s at a listener',
+  async (name, type, ...targets) => {
+    for (const [at, rule] of [fixedPort('default'), listenerPort('default')].entries()) {
+      const { dig, register } = await namespacedDns(rule)
+      await register('default', 'other', '10.0.0.8', {
+        Service: { Service: 'named', Address: 'app.node.dc1.consul' },
+      })
+      const target = (await dig(name, type)).split(' ').at(-1) ?? ''
+      expect(target).toBe(targets[at])
+      expect(await dig(target.replace(/\.consul$/, ''))).toBe('10.0.0.9')
+    }
+  },
+)
 
 test('a registered alias may lead into another namespace', async () => {
   const { dig, register, refused } = await namespacedDns(fixedPort('dev'))

@@ -1,5 +1,5 @@
 import type { Namespace } from '../../../../sdk/src/index.ts'
-import { namespaceFault } from '../../../base/rules/namespace.ts'
+import { namespaceFault, onlyNamespaceHeader } from '../../../base/rules/namespace.ts'
 import { clusterFlags, type AgentApi } from '../../agent-api.ts'
 import { CliError } from '../../cli-error.ts'
 import { agentCommand, expectNoFlags } from '../../command.ts'
@@ -25,7 +25,7 @@ export const list = agentCommand({
   flags: readFlags,
   errorPrefix: 'Error listing namespaces',
   async run({ flags, api, cli }) {
-    cli.print(formatterOf(flags)(await api.get<readonly Namespace[]>('/v1/namespaces')))
+    cli.print(formatterOf(flags)(await listNamespaces(api)))
   },
 })
 
@@ -42,10 +42,16 @@ export function namespacePath(name: string): string {
   return `/v1/namespace/${name}`
 }
 
+/** A fixed port gives all only to an observer. Elsewhere the read must count, for the trial mode of ACLs. */
+export async function listNamespaces(api: AgentApi): Promise<readonly Namespace[]> {
+  const { body, headers } = await api.send('GET', '/v1/namespaces')
+  return onlyNamespaceHeader.toLowerCase() in headers ? api.observe('/v1/namespaces', {}) : api.read(body)
+}
+
 export async function readNamespace(api: AgentApi, name: string): Promise<Namespace> {
   const { status, body } = await api.send('GET', namespacePath(name), { accept: 404 })
   if (status === 200) return api.read(body)
   // This fails at an agent without namespaces, whose 404 says nothing about the name.
-  const names = (await api.get<readonly Namespace[]>('/v1/namespaces')).map(({ Name }) => Name)
+  const names = (await listNamespaces(api)).map(({ Name }) => Name)
   throw new CliError(`Namespace "${name}" does not exist; known are: ${names.join(', ') || 'none'}`)
 }
