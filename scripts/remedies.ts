@@ -77,7 +77,7 @@ export const remedies: Readonly<Record<FailureCode, string>> = {
   'namespace.not-empty':
     'Nothing was changed. Repeat the request with `?force` or `-force` if the data may be lost.',
   'namespace.production':
-    'Nothing was changed. If the namespace may be lost, first run `namespace update -name=NAME -production=false`.',
+    'Nothing was changed. If the namespace may be lost, first run `namespace update -name=NAME -production=false`. If production takes a service from it, first remove that share.',
   'limits.state-quota':
     'Nothing was changed. Delete keys or services, give the named server more memory or disk space, or set `limits.state_max_size` and run `reload`.',
   'access.denied': "Add the missing permission to one of the token's policies, or send another token.",

@@ -105,7 +105,8 @@ const featureMap: Readonly<Record<string, readonly string[]>> = {
   'web-ui': ['history', 'notifications', 'peering'],
   queries: ['mesh', 'peering'],
   kubernetes: ['mesh'],
-  consumers: ['history', 'mesh', 'queries'],
+  consumers: ['history', 'mesh', 'peering', 'queries'],
+  namespaces: ['peering'],
 }
 /** A folder of the mesh imports only those before it, and the files beside the folders. */
 const meshOrder = [

@@ -4324,14 +4324,18 @@ export interface Consumer {
   Address: string
   /** Its token. Empty without ACLs. */
   AccessorID: string
-  /** How it reads. `agent` is an unknown client of an agent that does not report its readers. */
-  Via: 'http' | 'stream' | 'dns' | 'watch' | 'xds' | 'agent'
+  /** How it reads. `agent` is an unknown client of an agent that does not report its readers. `share` is a namespace that has the service as a shared name, and `export` any other peer that gets it. */
+  Via: 'http' | 'stream' | 'dns' | 'watch' | 'xds' | 'agent' | 'share' | 'export'
   /** Its last read. */
   LastSeen: string
   /** It has a blocking query or a stream open. */
   Watching: boolean
   /** With `xds`: the service that it acts for. */
   Caller?: string
+  /** With `share` and `export`: the name of the peering. */
+  Peer?: string
+  /** The namespace behind that peering, if it is in this datacenter. */
+  PeerNamespace?: string
   /** The prepared query that it used. */
   Query?: string
   /** The missing service that it asked for. */

@@ -82,11 +82,13 @@ export function isForLeader(request: ApiRequest): boolean {
 }
 
 /** The routes check permissions, and then answer as a server does before its gossip pool is open. */
-function consumersWithoutPool(clock: ManualClock): Handlers<RegistryContext> {
+function consumersWithoutPool(clock: ManualClock, { namespaces }: LocalRegistry): Handlers<RegistryContext> {
   const cluster = (): never => {
     throw failure('link.busy', { reason: 'this server is still starting' })
   }
   const parts = {
+    namespaces,
+    place: 'primary' as const,
     inbox: new Inbox(clock),
     recent: new RecentReaders(clock),
     failingGraphs: new SharedGraphs(clock),
@@ -138,6 +140,7 @@ export function registryWorld(
           ...core,
           namespaces: registry.namespaces,
           members: () => [],
+          takersOf: () => [],
         }),
       overrideHandlers,
       peerReadHandlers(registry.namespaces),
@@ -163,7 +166,7 @@ export function registryWorld(
       meshGatewayHandlers,
       entryHandlers(),
       exportHandlers('dc1'),
-      consumersWithoutPool(clock),
+      consumersWithoutPool(clock, registry),
       ...(acl ? [aclHandlers(acl)] : []),
     ],
     defaultPolicy: acl?.defaultPolicy ?? 'allow',

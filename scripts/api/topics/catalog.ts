@@ -56,13 +56,15 @@ const consumer = model('Consumer', 'A client that has read a service or key in t
   Address: "The client's address.",
   AccessorID: 'Its token. Empty without ACLs.',
   Via: choice(
-    ['http', 'stream', 'dns', 'watch', 'xds', 'agent'],
-    'How it reads. `agent` is an unknown client of an agent that does not report its readers.',
+    ['http', 'stream', 'dns', 'watch', 'xds', 'agent', 'share', 'export'],
+    'How it reads. `agent` is an unknown client of an agent that does not report its readers. `share` is a namespace that has the service as a shared name, and `export` any other peer that gets it.',
   ),
   LastSeen: time('Its last read.'),
   Watching: flag('It has a blocking query or a stream open.'),
   ...optional({
     Caller: 'With `xds`: the service that it acts for.',
+    Peer: 'With `share` and `export`: the name of the peering.',
+    PeerNamespace: 'The namespace behind that peering, if it is in this datacenter.',
     Query: 'The prepared query that it used.',
     Service: 'The missing service that it asked for.',
     Prefix: 'The prefix through which it read the key.',

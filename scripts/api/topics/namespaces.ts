@@ -78,7 +78,9 @@ export const namespaces: Topic = {
         ...parameters,
         'force?': flag('Also deletes its instances, keys, sessions and peerings.'),
       },
-      replies: { 409: 'It is marked as production, or it is not empty and `force` is not set.' },
+      replies: {
+        409: 'It is marked as production, production takes a service from it, or it is not empty and `force` is not set.',
+      },
       examples: [{ target: '/v1/namespace/dev' }],
     }),
   ],

@@ -5,8 +5,15 @@ export interface Consumer {
   readonly Address: string
   /** The consumer's token. Empty without ACLs. */
   readonly AccessorID: string
-  /** `agent` stands for an unknown client behind an agent that does not report its consumers. */
-  readonly Via: 'http' | 'stream' | 'dns' | 'watch' | 'xds' | 'agent'
+  /**
+   * `agent` stands for an unknown client behind an agent that does not report its consumers. `share` is a namespace
+   * that has the service as a shared name, and `export` any other peer that gets it.
+   */
+  readonly Via: 'http' | 'stream' | 'dns' | 'watch' | 'xds' | 'agent' | 'share' | 'export'
+  /** The name of the peering. Only with `share` and `export`. */
+  readonly Peer?: string
+  /** The namespace behind that peering, if it is in this datacenter. */
+  readonly PeerNamespace?: string
   /** The service that a proxy or a gRPC library acts for. Only with `xds`. */
   readonly Caller?: string
   readonly LastSeen: string

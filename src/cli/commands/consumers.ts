@@ -5,7 +5,8 @@ import { agentCommand } from '../command.ts'
 import { CliError } from '../cli-error.ts'
 
 export const catalogConsumers = agentCommand({
-  purpose: 'Lists the consumers that have read a service or key in the last 24 hours, on any host.',
+  purpose:
+    'Lists the consumers that have read a service or key in the last 24 hours, and the peers that get it.',
   usage: '[flags] [SERVICE]',
   examples: [
     ['Who uses a service', 'web'],
@@ -29,18 +30,29 @@ export const catalogConsumers = agentCommand({
     if (paths.length !== 1) throw new CliError('Specify exactly one of: a service, -key=KEY or -missing')
     const { body, headers } = await api.send('GET', `/v1/catalog/${paths[0]}`, { query: { filter } })
     const consumers = api.read<Consumer[]>(body)
+    const isFiltered = headers['x-consul-results-filtered-by-acls'] === 'true'
+    // An agent does not tell a caller without a token what it has left out.
+    const isAnonymous = api.token === undefined && headers['x-consul-default-acl-policy'] === 'deny'
+    const mayBeHidden = isFiltered || (isAnonymous && consumers.length === 0)
     if (json) cli.print(`${JSON.stringify(consumers, undefined, 2)}\n`)
-    else if (consumers.length === 0) cli.printError('No consumers were found.')
-    else cli.print(table(consumers))
+    else if (consumers.length > 0) cli.print(table(consumers))
+    else if (!mayBeHidden) cli.printError('No consumers were found.')
     if (headers['x-proconsul-incomplete'] === 'true')
       cli.printError(`The list may be incomplete: ${gap(Number(headers['x-proconsul-agents-unreached']))}.`)
-    if (headers['x-consul-results-filtered-by-acls'] === 'true')
-      cli.printError('The list leaves out consumers that this token may not see.')
+    if (!mayBeHidden) return
+    const rights = args.length > 0 ? 'node:read, and peering:read for shares and exports' : 'node:read'
+    cli.printError(
+      isFiltered
+        ? `The list leaves out consumers that this token may not see. It needs ${rights}.`
+        : `A request without a token sees no consumer, but there may be some. Use a token with ${rights}.`,
+    )
   },
 })
 
 const cells: Readonly<Record<string, (consumer: Consumer) => string | undefined>> = {
   Service: ({ Service }) => Service,
+  Namespace: ({ PeerNamespace }) => PeerNamespace,
+  Peer: ({ Peer }) => Peer,
   Caller: ({ Caller }) => Caller,
   Node: ({ Node }) => Node,
   Address: ({ Address }) => Address,

@@ -12,10 +12,13 @@ import { foldCase } from '../../state/topics.ts'
 import { isUuid } from '../../base/rules/uuid.ts'
 import { fairSemaphore, forEachInSteps, runSteps } from '../../base/steps.ts'
 import type { GossipPool } from '../../gossip/index.ts'
+import { statesOf, type Namespaces } from '../../ports/namespaces.ts'
 import { apiRequest, type ApiReply } from '../../ports/request.ts'
 import type { DefaultPolicy } from '../mesh/intentions/intention.ts'
+import type { Place } from '../peering/core/entry-in-effect.ts'
 import type { Inbox } from './inbox.ts'
 import { absentDetails, consumerFields, describer, merge, type Consumer, type View } from './listing.ts'
+import { peersGetting } from './peers.ts'
 import { decodeReport, isTopic, nameLengthMax, type Row, type Subject } from './protocol.ts'
 import { backgroundAgeMs, type Collection, type RecentReaders } from './recent-readers.ts'
 import type { Recorder } from './recorder.ts'
@@ -24,6 +27,8 @@ import { reportsPath } from './routes.ts'
 import { pollMsOf, type SharedGraphs } from './shared-graphs.ts'
 
 export interface ConsumersContext extends RegistryContext {
+  readonly namespaces: Pick<Namespaces, 'root' | 'others'>
+  readonly place: Place
   readonly inbox: Inbox
   readonly recent: RecentReaders
   readonly failingGraphs: SharedGraphs
@@ -54,8 +59,22 @@ const consumersMax = 10_000
 /** How long a list waits for the other servers. */
 const serversMs = 2_000
 
-export function listOfService(context: ConsumersContext, call: Call): Promise<ApiReply> {
-  return list(context, call, { topic: 'service', name: nameOf(call, 'service name') })
+export async function listOfService(context: ConsumersContext, call: Call): Promise<ApiReply> {
+  const { registry, namespaces, place } = context
+  const name = nameOf(call, 'service name')
+  checkOptions(context, call)
+  const readers = await collect(context, call, { topic: 'service', name })
+  const peers = peersGetting(name, {
+    state: registry.state,
+    place,
+    states: statesOf(namespaces.root.state, namespaces),
+    rights: call.rights,
+    wallNowMs: registry.nowMs(),
+  })
+  if (peers === 'hidden') return listReply(call, { ...readers, hasHidden: true })
+  const filter = filterOf(call.query, consumerFields)
+  const wanted = peers.filter((each) => filter.keep({ ...absentDetails, ...each }))
+  return listReply(call, { ...readers, consumers: [...wanted, ...readers.consumers] })
 }
 
 export function listOfKey(context: ConsumersContext, call: Call): Promise<ApiReply> {
@@ -138,7 +157,10 @@ async function readersOfAll(context: ConsumersContext, call: Call): Promise<Coll
 
 async function list(context: ConsumersContext, call: Call, asked: Subject): Promise<ApiReply> {
   checkOptions(context, call)
-  const { consumers, headers, hasHidden } = await collect(context, call, asked)
+  return listReply(call, await collect(context, call, asked))
+}
+
+function listReply(call: Call, { consumers, headers, hasHidden }: Collection): ApiReply {
   return jsonReply(consumers, 200, { ...headers, ...(hasHidden && call.rights.omissionHeader) })
 }
 

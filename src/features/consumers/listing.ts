@@ -13,7 +13,7 @@ export interface Consumer extends Details {
   readonly Node: string
   readonly Address: string
   readonly AccessorID: string
-  readonly Via: Via | 'xds'
+  readonly Via: Via | 'xds' | 'share' | 'export'
   readonly LastSeen: string
   readonly Watching: boolean
 }
@@ -21,6 +21,8 @@ export interface Consumer extends Details {
 interface Details {
   readonly Service?: string
   readonly Caller?: string
+  readonly Peer?: string
+  readonly PeerNamespace?: string
   readonly Query?: string
   readonly Prefix?: string
   readonly Index?: number
@@ -38,6 +40,8 @@ export const consumerFields: Fields = {
   Watching: flag,
   Service: text,
   Caller: text,
+  Peer: text,
+  PeerNamespace: text,
   Query: text,
   Prefix: text,
   Index: { kind: 'number' },
@@ -48,6 +52,8 @@ export const consumerFields: Fields = {
 export const absentDetails: Required<Details> = {
   Service: '',
   Caller: '',
+  Peer: '',
+  PeerNamespace: '',
   Query: '',
   Prefix: '',
   Index: 0,

@@ -6,6 +6,7 @@ import { forwardedHeader, routedHeader, type ClassifiedRequest, type Layer } fro
 import type { Callers } from '../../ports/access.ts'
 import type { FeatureOnServer, ServerPorts } from '../feature.ts'
 import { serverDefault } from '../mesh/intentions/server-default.ts'
+import { placeOf } from '../peering/core/entry-in-effect.ts'
 import * as handlers from './handlers.ts'
 import { Inbox } from './inbox.ts'
 import type { Read } from './reader-table.ts'
@@ -22,7 +23,7 @@ export interface ServerConsumers extends FeatureOnServer {
 }
 
 export function openServerConsumers(
-  { config, registry, tools: { clock } }: ServerPorts,
+  { config, registry, namespaces, tools: { clock } }: ServerPorts,
   callers: Callers | undefined,
 ): ServerConsumers {
   const { readersMax } = settingsOf(config, consumerSettings)
@@ -42,6 +43,8 @@ export function openServerConsumers(
     handlers: (core) =>
       bindFeatureRoutes(consumerRoutes, handlers, {
         ...core,
+        namespaces,
+        place: placeOf(registry.namespace, config.primaryDatacenter === datacenter),
         inbox,
         recent,
         failingGraphs: new SharedGraphs(clock),

@@ -15,6 +15,7 @@ import { observerHeader } from '../../ports/route.ts'
 import type { Receipt } from '../../ports/stamp.ts'
 import {
   hasOwnStore,
+  isProductionIn,
   namespaceTable,
   productionRefusal,
   type NamespaceRecord,
@@ -26,6 +27,8 @@ import { warningsFor } from './warnings.ts'
 export interface NamespaceContext extends RegistryContext {
   readonly namespaces: Namespaces
   readonly members: () => readonly PoolMember[]
+  /** The namespaces that take a service from this one, each with its name for that peering. */
+  readonly takersOf: (name: string) => readonly { readonly namespace: string; readonly peer: string }[]
 }
 
 const builtIn: NamespaceRecord = {
@@ -116,9 +119,30 @@ export async function deleteNamespace(context: NamespaceContext, call: Call): Pr
   requireValidName(name)
   if (name === defaultNamespace)
     throw badRequest('The namespace default cannot be deleted; delete its keys and services instead')
+  await refuseIfProductionTakesFrom(context, name)
   const command = { type: 'delete-namespace', name, force: isForced(query) } as const
   const { index, result } = await context.registry.write(command, undefined, request)
   return replayDeletion(context, call, { position: index, result })
+}
+
+/**
+ * The deletion would empty production's shared names. The leader decides this before it writes, so the rule holds at
+ * every format level, and no entry of an old log changes its result.
+ */
+async function refuseIfProductionTakesFrom(
+  { registry, takersOf }: NamespaceContext,
+  name: string,
+): Promise<void> {
+  // A new leader may not have applied the last share yet.
+  await registry.readBarrier('consistent')
+  const taker = takersOf(name).find(({ namespace }) => isProductionIn(registry.state, namespace))
+  if (!taker) return
+  const { namespace, peer } = taker
+  const listing = `'proconsul peering read -namespace=${namespace} -name=${peer}' lists them`
+  const remedy = `first remove each with 'proconsul services share -remove -name=SERVICE -from=${name} -to=${namespace}', or delete that peering`
+  throw failure('namespace.production', {
+    reason: `Namespace "${name}" cannot be deleted, because the production namespace "${namespace}" takes services from it. ${listing}; ${remedy}`,
+  })
 }
 
 export function replayDeletion(

@@ -56,7 +56,8 @@ export const write = agentCommand({
 })
 
 export const remove = agentCommand({
-  purpose: 'Deletes a namespace in this datacenter, unless it is marked as production.',
+  purpose:
+    'Deletes a namespace in this datacenter, unless it is marked as production, or production uses its services.',
   usage: '[flags] NAME',
   examples: [
     ['Delete an empty one', 'dev'],
