@@ -319,6 +319,8 @@ export interface Endpoints {
       near?: string
       /** Returns only the items that match this expression. */
       filter?: string
+      /** Shows the catalog alone, as if no name were shared. */
+      local?: true
       dc?: string
       index?: number
       wait?: string
@@ -371,6 +373,8 @@ export interface Endpoints {
       near?: string
       /** Returns only the items that match this expression. */
       filter?: string
+      /** Shows the catalog alone, as if no name were shared. */
+      local?: true
       dc?: string
       index?: number
       wait?: string
@@ -427,6 +431,8 @@ export interface Endpoints {
       filter?: string
       /** Reads the imports from this peer instead of the catalog. An unknown peer has none. Status 400 while the datacenter has no peering, and 500 until a new peer has sent them. Endpoints without this parameter refuse it with 400. */
       peer?: string
+      /** Shows the catalog alone, as if no name were shared. */
+      local?: true
       dc?: string
       index?: number
       wait?: string
@@ -6953,6 +6959,8 @@ export interface PeeringStreamStatus {
   LastSend: string | null
   /** Why the link fails, and the remedy. */
   LastError?: string
+  /** Why instances of the peer are missing here, by service in lower case. */
+  ImportProblems?: Record<string, string>
 }
 
 /** Our half of a link to another cluster or namespace. It has no secrets. */
@@ -6977,6 +6985,8 @@ export interface Peering {
   PeerServerAddresses?: string[]
   /** The plain service names that this peer answers, in lower case. */
   SharedNames: string[]
+  /** Those of `SharedNames` that also appear in the lists of services and checks. They need format level 10. */
+  ListedNames: string[]
   /** The services that this peering exports by its own list, or `*` for all. */
   Exports: string[]
   /** What crosses the link, and why it fails. */
@@ -7018,6 +7028,8 @@ export interface EstablishPeeringRequest {
 export interface PeeringLists {
   /** The plain service names that this peer answers, in lower case. */
   SharedNames?: string[]
+  /** Those of `SharedNames` that also appear in the lists of services and checks. They need format level 10. */
+  ListedNames?: string[]
   /** The services that this peering exports by its own list, or `*` for all. */
   Exports?: string[]
 }

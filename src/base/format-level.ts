@@ -123,4 +123,6 @@ export const gates = {
   peerSilences: 10,
   /** The `mesh` entry may have `ECDHCurves`. */
   meshCurves: 10,
+  /** A shared name may appear in the lists of services and checks. */
+  listedNames: 10,
 } as const

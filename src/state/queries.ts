@@ -9,6 +9,7 @@ import type { Operation, TransactionOutcome } from './commands/operations.ts'
 import { tryOperations } from './commands/transaction.ts'
 import { prefixQuery } from './prefix-query.ts'
 import type {
+  DiscoveredLists,
   Followed,
   FollowedInstances,
   InstanceChange,
@@ -37,6 +38,7 @@ import type { TableRef } from './schema/table.ts'
 import type { CustomStore, StoreRef } from './schema/custom-store.ts'
 import { storeQueries, tableQueries, type StoreQueries, type TableQueries } from './schema/table-queries.ts'
 import { scopedQuery } from './scoped-query.ts'
+import { SharedLists } from './shared-lists.ts'
 import { followShared, SharedOrLocal, SharedQueries } from './shared-names.ts'
 import { withLock, type KeyEdit, type KeyVersion, type VersionLimits } from './tables/key-versions.ts'
 import type { SessionTable } from './tables/session-table.ts'
@@ -54,13 +56,15 @@ export class StateQueries {
   protected origin = 0
   readonly #current = (): Tables => this.tables
   readonly #declared: ReadonlyMap<string, unknown>
-  readonly #shared: SharedQueries | undefined
+  readonly #shared: SharedQueries
+  readonly discoveredLists: DiscoveredLists
 
   constructor(tables: Tables) {
     this.tables = tables
     this.schema = tables.schema
     const shared = this.schema.tables.find(({ sharedNames }) => sharedNames)?.sharedNames
-    this.#shared = shared && new SharedQueries(this, shared, this.#current)
+    this.#shared = new SharedQueries(this, shared, this.#current)
+    this.discoveredLists = new SharedLists(this, this.#shared)
     this.#declared = new Map(this.schema.tables.map((each) => [each.name, tableQueries(each, this.#current)]))
   }
 
@@ -143,18 +147,11 @@ export class StateQueries {
   }
 
   discovered(service: string): Query<readonly ServiceInstance[]> {
-    const local = this.instances(service)
-    return this.#shared ? new SharedOrLocal(this.#shared, service, local) : local
+    return new SharedOrLocal(this.#shared, service, this.instances(service))
   }
 
   sharedNames(): Query<ReadonlyMap<string, string>> {
-    return (
-      this.#shared?.peers() ?? {
-        key: 'no names',
-        topics: [],
-        run: () => ({ index: emptyIndex, value: new Map() }),
-      }
-    )
+    return this.#shared.peers()
   }
 
   connectInstances(service: string): Query<readonly ServiceInstance[]> {

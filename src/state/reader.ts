@@ -4,6 +4,7 @@ import type {
   CheckRecord,
   CheckStatus,
   KvRecord,
+  ListedCheck,
   NodeRecord,
   LockDelay,
   NodeCoordinate,
@@ -112,6 +113,25 @@ export interface FollowedInstances extends Followed<InstanceChange> {
   present(): readonly ServiceInstance[]
 }
 
+export interface FollowedServices extends Followed<ServiceChange> {
+  /** All services with their tags now. `after` continues from them. */
+  present(): ReadonlyMap<string, readonly string[]>
+}
+
+/** The lists from which programs learn the names of services. Those of `StateReader` show the catalog alone. */
+export interface CatalogLists extends Pick<StateReader, 'services' | 'nodesWithServices'> {
+  serviceChecks(service: string): Query<readonly ListedCheck[]>
+  checksInState(status: CheckStatus | 'any'): Query<readonly ListedCheck[]>
+}
+
+/** Without the local instances of shared names, and with the imports of listed names. Imported rows come last. */
+export interface DiscoveredLists extends CatalogLists {
+  /** The instances of all listed names. */
+  imports(): readonly ServiceInstance[]
+  /** Changes of `services`, for one reader. */
+  serviceChanges(): FollowedServices
+}
+
 /** Number of records of each kind. */
 export interface StateSizes {
   readonly nodes: number
@@ -189,6 +209,8 @@ export interface StateReader {
   discovered(service: string): Query<readonly ServiceInstance[]>
   /** The peer of each shared name. The names are case-folded. */
   sharedNames(): Query<ReadonlyMap<string, string>>
+  /** The lists that agree with `discovered`. */
+  readonly discoveredLists: DiscoveredLists
   /** The proxies of a service and its native instances, in the same order. */
   connectInstances(service: string): Query<readonly ServiceInstance[]>
   /** Its index only moves from format level 4. */

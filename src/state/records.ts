@@ -26,6 +26,12 @@ export interface ServiceInstance {
   readonly peer?: PeerOrigin
 }
 
+/** A row of the lists of checks. */
+export interface ListedCheck extends CheckRecord {
+  /** Set if the check is imported. */
+  readonly peer?: PeerOrigin
+}
+
 /** Where an imported record comes from. */
 export interface PeerOrigin {
   /** Our name for the peer. */

@@ -11,39 +11,56 @@ import type {
 } from './reader.ts'
 import type { ServiceInstance } from './records.ts'
 import type { Tables } from './tables/tables.ts'
+import { emptyIndex } from './tables/tombstones.ts'
 import { foldCase, sharingTopic } from './topics.ts'
 
 type State = Pick<StateReader, 'table'>
 type Instances = readonly ServiceInstance[]
 
-/** Declared by one table. Whatever changes the result of `peers` must call `StateWriter.sharingChanged`. */
+/** Declared by one table. Whatever changes the result of `peers` or `listed` must call `StateWriter.sharingChanged`. */
 export interface SharedNames {
   /** The peer of each shared name. The names are case-folded. */
   peers(state: State): Query<ReadonlyMap<string, string>>
+  /** The shared names that also appear in the lists of services and checks. */
+  listed(state: State): readonly string[]
   /** Its topics and its index also change when the name stops being shared with this peer. */
   instances(state: State, peer: string, service: string): Query<Instances>
+}
+
+type SharingTables = Pick<Tables, 'sharingChangedAt' | 'scopes'>
+
+/** For a state whose schema has no table that shares names. */
+const noNames: SharedNames = {
+  peers: () => ({ key: 'no names', topics: [], run: () => ({ index: emptyIndex, value: new Map() }) }),
+  listed: () => [],
+  instances: () => ({ key: 'no instances', topics: [], run: () => ({ index: emptyIndex, value: [] }) }),
 }
 
 /** Finds the query of a shared name. Every read of a service asks several times, so results are kept until sharing changes. */
 export class SharedQueries {
   readonly #state: State
   readonly #declared: SharedNames
-  readonly #tables: () => Pick<Tables, 'sharingChangedAt'>
+  readonly #tables: () => SharingTables
   #peers: ReadonlyMap<string, string> = new Map()
+  #listed: ReadonlySet<string> = new Set()
   readonly #queries = new Map<string, Query<Instances>>()
   /** Weak, or the tables that a restore has replaced would stay in memory until the next read. */
   readonly #readAt = new WeakMap<object, number>()
 
-  constructor(state: State, declared: SharedNames, tables: () => Pick<Tables, 'sharingChangedAt'>) {
+  constructor(state: State, declared: SharedNames | undefined, tables: () => SharingTables) {
     this.#state = state
-    this.#declared = declared
+    this.#declared = declared ?? noNames
     this.#tables = tables
+  }
+
+  get isEmpty(): boolean {
+    this.#refresh()
+    return this.#peers.size === 0
   }
 
   /** Undefined unless the name is shared now. */
   of(service: string): Query<Instances> | undefined {
-    this.#refresh()
-    if (this.#peers.size === 0) return undefined
+    if (this.isEmpty) return undefined
     const name = foldCase(service)
     const peer = this.#peers.get(name)
     if (peer === undefined) return undefined
@@ -52,9 +69,32 @@ export class SharedQueries {
     return query
   }
 
+  /** The queries of all listed names, or only that of `service` if it is listed. */
+  listed(service?: string): readonly Query<Instances>[] {
+    this.#refresh()
+    const names = service === undefined ? [...this.#listed] : [foldCase(service)]
+    return names.flatMap((name) => (this.#listed.has(name) && this.of(name)) || [])
+  }
+
   peers(): Query<ReadonlyMap<string, string>> {
     // The declared table also changes with each state of a link, which concerns no reader of the names.
     return { ...this.#declared.peers(this.#state), topics: [sharingTopic] }
+  }
+
+  /** Those of the table that declares the names. */
+  get recordTopics(): readonly Topic[] {
+    return this.#declared.peers(this.#state).topics
+  }
+
+  /** The last change of that table, or 0 if it has never had a record. Snapshots keep it. */
+  get recordIndex(): number {
+    const { scopes } = this.#tables()
+    return Math.max(0, ...this.recordTopics.map((topic) => (scopes.has(topic) ? scopes.indexOf(topic) : 0)))
+  }
+
+  /** When a name last became shared, listed or local, or 0 if none has since this state began. */
+  get changedAt(): number {
+    return this.#tables().sharingChangedAt
   }
 
   #refresh(): void {
@@ -62,6 +102,7 @@ export class SharedQueries {
     if (this.#readAt.get(tables) === tables.sharingChangedAt) return
     this.#readAt.set(tables, tables.sharingChangedAt)
     this.#peers = this.peers().run().value
+    this.#listed = new Set(this.#declared.listed(this.#state))
     this.#queries.clear()
   }
 }

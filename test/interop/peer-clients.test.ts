@@ -65,7 +65,7 @@ test('our client names a peer, and finds a shared name', async () => {
   ])
 })
 
-test('Prometheus finds a shared name only in a job that names it and has no tags', async () => {
+test('Prometheus finds a name that is not listed only in a job that names it and has no tags', async () => {
   const job = (job_name: string, discovery: object) => ({
     job_name,
     metrics_path: `/${job_name}`,

@@ -9,7 +9,7 @@ import { clusterNodes, type ClusterNode } from './cluster-nodes.ts'
 /** Most checks pass, so only the failing ones are fetched. */
 export const failingChecks = request('GET /v1/health/state/{state}', {
   path: { state: 'any' },
-  query: { filter: 'Status != passing' },
+  query: { filter: 'Status != passing', local: true },
 })
 
 export interface ClusterNodes {

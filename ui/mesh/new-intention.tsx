@@ -60,7 +60,8 @@ function Fields({
   onChange: (change: Partial<Draft>) => void
 }): ComponentChildren {
   const all = useIntentions().value ?? []
-  const services = useOptional(request('GET /v1/catalog/services'), 60_000).value ?? {}
+  const services =
+    useOptional(request('GET /v1/catalog/services', { query: { local: true } }), 60_000).value ?? {}
   const suggested = ['*', ...Object.keys(services).filter((name) => !name.endsWith('-sidecar-proxy'))]
   const { SourceName: source, DestinationName: destination } = trimmed(draft)
   const ends = { SourceName: source || 'SOURCE', DestinationName: destination || 'DESTINATION' }

@@ -160,6 +160,9 @@ export const tag = { 'tag?': texts('Only instances with all of these tags.') }
 export const merged = {
   'merge-central-config?': present('Shows proxies with the defaults of config entries filled in.'),
 }
+export const sharedNamesInList =
+  "It omits the local instances of a [shared name](../reference/peering.md#shared-names), and has the peer's instances if the name is listed."
+export const local = { 'local?': present('Shows the catalog alone, as if no name were shared.') }
 export const registered = { 'registered?': present('Shows what was registered, without overrides.') }
 export const healthy = {
   'passing?': flag('Only instances whose checks all pass, and protected ones.'),

@@ -36,6 +36,8 @@ import {
   service,
   serviceInput,
   sharedName,
+  sharedNamesInList,
+  local,
   tag,
 } from '../schemas/catalog.ts'
 
@@ -124,7 +126,8 @@ export const catalog: Topic = {
     }),
     operation('listServices', 'GET /v1/catalog/services', 'List services', {
       ...reading,
-      parameters: { ...nodeMeta, ...filter, ...peer },
+      details: sharedNamesInList,
+      parameters: { ...nodeMeta, ...filter, ...peer, ...local },
       headers: peerState,
       returns: map(texts(), 'The tags of all instances, by service.'),
     }),

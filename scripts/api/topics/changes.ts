@@ -47,7 +47,8 @@ export const changes: Topic = {
     operation('streamServices', 'GET /v1/watch/services', 'Stream the list of services', {
       ...stream({}),
       needs: seesInstances,
-      details: '`put` has `Name` and `Tags`, and `delete` has `Name`.',
+      details:
+        '`put` has `Name` and `Tags`, and `delete` has `Name`. The stream sends `reset` when a [shared name](../peering.md) starts or ends, or a listed one changes the list.',
     }),
     operation('fireEvent', 'PUT /v1/event/fire/{name}', 'Send an event', {
       parameters: {

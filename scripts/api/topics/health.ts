@@ -4,6 +4,7 @@ import {
   check,
   healthy,
   instance,
+  local,
   merged,
   near,
   nodeMeta,
@@ -12,6 +13,7 @@ import {
   peer,
   peerState,
   sharedName,
+  sharedNamesInList,
   registered,
   seesInstances,
   statuses,
@@ -51,7 +53,9 @@ export const health: Topic = {
     ),
     operation('listServiceChecks', 'GET /v1/health/checks/{service}', 'List the checks of a service', {
       ...checks,
-      parameters: { ...ofService, ...nodeMeta, ...near, ...filter },
+      details: sharedNamesInList,
+      parameters: { ...ofService, ...nodeMeta, ...near, ...filter, ...local },
+      headers: peerState,
     }),
     operation('listNodeChecks', 'GET /v1/health/node/{node}', 'List the checks on a node', {
       ...checks,
@@ -59,7 +63,14 @@ export const health: Topic = {
     }),
     operation('listChecksInState', 'GET /v1/health/state/{state}', 'List checks by status', {
       ...checks,
-      parameters: { state: choice(['any', ...statuses], 'The status.'), ...nodeMeta, ...near, ...filter },
+      details: sharedNamesInList,
+      parameters: {
+        state: choice(['any', ...statuses], 'The status.'),
+        ...nodeMeta,
+        ...near,
+        ...filter,
+        ...local,
+      },
       examples: [{ target: '/v1/health/state/critical' }],
     }),
   ],

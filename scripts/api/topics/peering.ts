@@ -17,6 +17,9 @@ import {
 
 const lists = {
   SharedNames: texts('The plain service names that this peer answers, in lower case.'),
+  ListedNames: texts(
+    'Those of `SharedNames` that also appear in the lists of services and checks. They need format level 10.',
+  ),
   Exports: texts('The services that this peering exports by its own list, or `*` for all.'),
 }
 
@@ -32,6 +35,7 @@ const streamStatus = model(
     LastReceive: orNull(time('When its last message arrived.')),
     LastSend: orNull(time('When our last message left.')),
     'LastError?': 'Why the link fails, and the remedy.',
+    'ImportProblems?': labels('Why instances of the peer are missing here, by service in lower case.'),
   },
 )
 
@@ -119,6 +123,7 @@ export const peerings: Topic = {
       },
       body: model('PeeringLists', 'The lists to replace.', {
         'SharedNames?': lists.SharedNames,
+        'ListedNames?': lists.ListedNames,
         'Exports?': lists.Exports,
       }),
       returns: flag('`false` if `cas` does not match.'),

@@ -16,6 +16,8 @@ export interface Peering extends MeshRecord {
   readonly PeerServerAddresses?: readonly string[]
   /** The plain names that this peer answers. Not in Consul. */
   readonly SharedNames?: readonly string[]
+  /** Those of `SharedNames` that also appear in the lists of services and checks. Not in Consul. */
+  readonly ListedNames?: readonly string[]
   /** What this peering exports by its own list: service names, or `*`. Not in Consul. */
   readonly Exports?: readonly string[]
   readonly StreamStatus: PeeringStreamStatus
@@ -33,10 +35,12 @@ export interface PeeringStreamStatus {
   readonly LastSend: string | null
   /** Why the link fails, and the remedy. Not in Consul. */
   readonly LastError?: string
+  /** Why instances of the peer are missing here, by service in lower case. Not in Consul. */
+  readonly ImportProblems?: Readonly<Record<string, string>>
 }
 
 /** A list that is left out stays as it is. */
-export type PeeringLists = Pick<Peering, 'SharedNames' | 'Exports'>
+export type PeeringLists = Pick<Peering, 'SharedNames' | 'ListedNames' | 'Exports'>
 
 export interface PeeringTokenRequest extends MeshRecord {
   readonly PeerName: string

@@ -1,7 +1,8 @@
 /** Parameters that filter rows: `?tag`, `?passing`, `?node-meta`. */
 import { failure } from '../../base/failure.ts'
-import type { NodeWithServices, Query, StateReader } from '../../state/reader.ts'
-import type { CheckRecord, CheckStatus, NodeRecord, ServiceInstance } from '../../state/records.ts'
+import type { CatalogLists, NodeWithServices, Query, StateReader } from '../../state/reader.ts'
+import type { CheckStatus, ListedCheck, NodeRecord, ServiceInstance } from '../../state/records.ts'
+import { checksOf } from '../../state/shared-lists.ts'
 import { parseFlag } from '../../base/syntax/parse-flag.ts'
 import type { QueryString } from '../query-string.ts'
 import { isProtected, protectedStatusOf } from './protected-instances.ts'
@@ -70,27 +71,53 @@ export function nodesWanted(query: QueryString): Narrowing<NodeRecord> {
 }
 
 export interface NarrowedChecks {
-  readonly query: Query<readonly CheckRecord[]>
+  readonly query: Query<readonly ListedCheck[]>
   /** Whether a row of the latest result matches. */
-  keep(check: CheckRecord): boolean
+  keep(check: ListedCheck): boolean
 }
 
 /** Only the checks on matching nodes. */
 export function checksWanted(
   state: StateReader,
   query: QueryString,
-  all: Query<readonly CheckRecord[]>,
+  all: Query<readonly ListedCheck[]>,
 ): NarrowedChecks {
   const checks = inOwnTurn(all, state)
   const { form, keep } = nodesWanted(query)
   if (form === '') return { query: checks, keep: () => true }
   let names: ReadonlySet<string> = new Set()
+  let imported: ReadonlySet<ListedCheck> = new Set()
   const onNodes = joined(form, [checks, state.nodes()], ([found, nodes]) => {
     names = new Set(nodes.filter(keep).map(({ name }) => name))
+    // An imported node may have the name of a local one, with other metadata.
+    imported = new Set(
+      state.discoveredLists.imports().flatMap((each) => (keep(each.node) ? checksOf(each) : [])),
+    )
     return found
   })
-  return { query: onNodes, keep: ({ node }) => names.has(node) }
+  return {
+    query: overriding(onNodes, { peering: () => all.peering?.() }),
+    keep: (check) => (check.peer ? imported.has(check) : names.has(check.node)),
+  }
 }
+
+/** A spread would freeze the topics, which may change with the result. */
+function overriding<T>(query: Query<T>, own: Pick<Query<T>, 'prepare' | 'peering'>): Query<T> {
+  return {
+    key: query.key,
+    get topics() {
+      return query.topics
+    },
+    run: () => query.run(),
+    prepare: () => query.prepare?.(),
+    peering: () => query.peering?.(),
+    ...own,
+  }
+}
+
+/** The lists agree with the reads of shared names, unless `?local` asks for the catalog alone. */
+export const listsWanted = (state: StateReader, query: QueryString): CatalogLists =>
+  query.has('local') ? state : state.discoveredLists
 
 /** Above this number of nodes, assembling their checks takes a millisecond or more. */
 const fewNodes = 500
@@ -103,14 +130,14 @@ function inOwnTurn<T>(query: Query<T>, state: StateReader): Query<T> {
     isFirst = false
     return query.prepare?.() ?? (mustWait ? [undefined] : undefined)
   }
-  return { ...query, prepare }
+  return overriding(query, { prepare })
 }
 
 /** All nodes with their services, for answers that only show names and tags of services. */
-export function taggedNodes(state: StateReader): Query<readonly NodeWithServices[]> {
-  const nodes = state.nodesWithServices()
-  const query = joined('by node', [state.services(), state.nodes()], () => nodes.run().value)
-  return { ...query, prepare: () => nodes.prepare?.() }
+export function taggedNodes(state: StateReader, lists: CatalogLists): Query<readonly NodeWithServices[]> {
+  const nodes = lists.nodesWithServices()
+  const query = joined('by node', [lists.services(), state.nodes()], () => nodes.run().value)
+  return overriding(query, { prepare: () => nodes.prepare?.() })
 }
 
 /** Combines two queries into one. The index of its answer is the newer of theirs. */

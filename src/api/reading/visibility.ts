@@ -1,7 +1,7 @@
 /** Decides which parts of a result callers may see. Each query names one of these, and `read` removes the rest. */
 import { compareKeys } from '../../base/order.ts'
 import type { Authorizer } from '../../ports/access.ts'
-import type { KeyVersion, ListQuery, NodeWithServices, StateReader } from '../../state/reader.ts'
+import type { CatalogLists, KeyVersion, ListQuery, NodeWithServices } from '../../state/reader.ts'
 import type {
   CheckRecord,
   KvRecord,
@@ -124,7 +124,7 @@ export type Tags = ReadonlyMap<string, readonly string[]>
 const inTurn = fairSemaphore()
 
 /** The name of each service, with the tags of all instances on nodes that the caller may see. */
-export function visibleTags(state: StateReader): Visibility<Tags> {
+export function visibleTags(lists: CatalogLists): Visibility<Tags> {
   return {
     isOpenTo: seesCatalog,
     async partFor(tags, authorizer) {
@@ -132,7 +132,7 @@ export function visibleTags(state: StateReader): Visibility<Tags> {
         const shown = [...tags].filter(([name]) => seesService(authorizer, name))
         return shown.length === tags.size ? tags : new Map(shown)
       }
-      const all = state.nodesWithServices().run().value
+      const all = lists.nodesWithServices().run().value
       return inTurn(authorizer.id, async () => {
         const places = await visibleOnNodes().partFor(all, authorizer)
         return places === all ? tags : tagsOn(places)
@@ -144,14 +144,14 @@ export function visibleTags(state: StateReader): Visibility<Tags> {
 /** The tags of the services that match, by name. Both are sorted, like all lists. */
 export async function tagsOn(
   places: readonly NodeWithServices[],
-  isWanted: (node: NodeRecord, service: ServiceRecord) => boolean = () => true,
+  isWanted: (place: NodeWithServices, service: ServiceRecord) => boolean = () => true,
 ): Promise<Tags> {
   const found = new Map<string, Set<string>>()
   const steps = function* (): Generator<undefined> {
-    for (const { node, services } of places) {
-      for (const service of services) {
+    for (const place of places) {
+      for (const service of place.services) {
         yield
-        if (!isWanted(node, service)) continue
+        if (!isWanted(place, service)) continue
         const tags = found.get(service.name) ?? new Set()
         found.set(service.name, tags)
         for (const tag of service.tags) tags.add(tag)

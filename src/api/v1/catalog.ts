@@ -17,7 +17,7 @@ import { serviceNodeJson } from '../../consul-json/instance.ts'
 import { withPeer } from '../../consul-json/peer.ts'
 import { nodeJson } from '../../consul-json/node.ts'
 import { nodeServiceJson } from '../../consul-json/service.ts'
-import { instancesWanted, nodesWanted, taggedNodes } from '../reading/narrowing.ts'
+import { instancesWanted, listsWanted, nodesWanted, taggedNodes } from '../reading/narrowing.ts'
 import { localNodeOf } from '../reading/peers.ts'
 import { recordJson, type RecordJson } from '../reading/exact-records.ts'
 import { read, type ReadContext, type RegistryContext } from '../reading/registry-context.ts'
@@ -81,11 +81,12 @@ export function listServices(context: RegistryContext, call: Call): Promise<ApiR
   const viewer = call.rights.authorizer
   // The response then depends on the nodes of the instances, which the topic of the services does not cover.
   if (form !== '' || (viewer && !seesNodes(viewer))) call.request.lease?.end()
-  if (form === '' && !isFiltered) return answerTags(context, call, state.services(), visibleTags(state))
-  const isWanted = (node: NodeRecord, service: ServiceRecord): boolean =>
-    keep(node) && (!isFiltered || filter.keep(serviceNodeJson({ node, service }, datacenter)))
+  const lists = listsWanted(state, call.query)
+  if (form === '' && !isFiltered) return answerTags(context, call, lists.services(), visibleTags(lists))
+  const isWanted = (place: NodeWithServices, service: ServiceRecord): boolean =>
+    keep(place.node) && (!isFiltered || filter.keep(serviceNodeJson({ ...place, service }, datacenter)))
   return read(context, call, {
-    query: isFiltered ? state.nodesWithServices() : taggedNodes(state),
+    query: isFiltered ? lists.nodesWithServices() : taggedNodes(state, lists),
     form: form + filter.form,
     visible: visibleOnNodes(),
     cacheable: !isFiltered,

@@ -1,14 +1,20 @@
 import { noteInstances, noteName } from '../../access/read-scopes.ts'
 import type { ApiReply } from '../../ports/request.ts'
 import type { Query } from '../../state/reader.ts'
-import type { CheckRecord, ServiceInstance } from '../../state/records.ts'
+import type { CheckRecord, ListedCheck, ServiceInstance } from '../../state/records.ts'
 import type { Call } from '../call.ts'
 import { checkFields, instanceFields } from '../filter/fields.ts'
 import { filterOf } from '../filter/filter.ts'
 import { parseStatus } from '../../consul-json/check.ts'
 import { encodeCached } from '../../consul-json/encode.ts'
 import { instanceJson } from '../../consul-json/instance.ts'
-import { checksWanted, healthyInstancesWanted, type NarrowedChecks } from '../reading/narrowing.ts'
+import { withPeer } from '../../consul-json/peer.ts'
+import {
+  checksWanted,
+  healthyInstancesWanted,
+  listsWanted,
+  type NarrowedChecks,
+} from '../reading/narrowing.ts'
 import { recordJson } from '../reading/exact-records.ts'
 import { localNodeOf } from '../reading/peers.ts'
 import { protectionHeaders } from '../reading/protected-instances.ts'
@@ -57,8 +63,9 @@ export function readNodeChecks(context: RegistryContext, call: Call): Promise<Ap
 
 export function readServiceChecks(context: RegistryContext, call: Call): Promise<ApiReply> {
   noteInstances(call.rights.authorizer, nameOf(call, 'service name'))
-  const checks = context.registry.state.serviceChecks(nameOf(call, 'service name'))
-  return readChecks(context, call, checksWanted(context.registry.state, call.query, checks))
+  const { state } = context.registry
+  const checks = listsWanted(state, call.query).serviceChecks(nameOf(call, 'service name'))
+  return readChecks(context, call, checksWanted(state, call.query, checks))
 }
 
 export function readChecksInState(context: RegistryContext, call: Call): Promise<ApiReply> {
@@ -68,7 +75,7 @@ export function readChecksInState(context: RegistryContext, call: Call): Promise
   // An unknown status matches no checks.
   const status = wanted === 'any' ? wanted : parseStatus(wanted.toLowerCase())
   if (!status) return readChecks(context, call, allOf(noneOf(state.checksInState('any'))))
-  const checks = state.checksInState(status)
+  const checks = listsWanted(state, call.query).checksInState(status)
   return readChecks(context, call, checksWanted(state, call.query, checks))
 }
 
@@ -85,12 +92,16 @@ export function readChecks(
 ): Promise<ApiReply> {
   const filter = filterOf(call.query, checkFields)
   const json = recordJson(call)
-  return read(context, call, {
+  return read<readonly ListedCheck[]>(context, call, {
     query,
     form: json.form + filter.form,
     visible: visibleChecks,
-    nodeOf: ({ node }) => node,
+    nodeOf: ({ node, peer }) => (peer ? '' : node),
     encode: (checks) =>
-      encodeCached(checks, (check) => (keep(check) ? json.check(check) : undefined), filter),
+      encodeCached(
+        checks,
+        (check) => (keep(check) ? withPeer(json.check(check), check.peer) : undefined),
+        filter,
+      ),
   })
 }

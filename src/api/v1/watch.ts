@@ -136,7 +136,7 @@ export function watchServices(context: RegistryContext, call: Call): Promise<Api
     if (seesNodes(viewer)) return all
     const hidden = new Set(all)
     let isShown = false
-    for (const instance of state.instances(name).run().value) {
+    for (const instance of state.discovered(name).run().value) {
       if (instance.service.name !== name || !visibleInstances.isShown(instance, viewer)) continue
       isShown = true
       for (const tag of instance.service.tags) hidden.delete(tag)
@@ -144,10 +144,11 @@ export function watchServices(context: RegistryContext, call: Call): Promise<Api
     }
     return isShown ? all.filter((tag) => !hidden.has(tag)) : undefined
   }
+  const changes = state.discoveredLists.serviceChanges()
   return follow<ServiceChange>(context, call, {
-    changes: state.serviceChanges(),
+    changes,
     present: (viewer) =>
-      eventsOf([...state.services().run().value], ([name, all]) => {
+      eventsOf([...changes.present()], ([name, all]) => {
         const tags = viewer ? shownTags(name, all, viewer) : all
         return tags && put(name, tags)
       }),

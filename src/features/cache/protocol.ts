@@ -62,6 +62,9 @@ export interface Head {
   readonly expiresAtMs?: number | undefined
 }
 
+/** In place of a status, in a subject of the kind `checks`: all checks of the catalog, as the web UI reads them. */
+export const localChecks = 'local'
+
 /** A subject's metadata besides its rows. Marks are part of the version. */
 export interface Marks {
   /** The server left out rows that the token may not see. */
@@ -71,7 +74,7 @@ export interface Marks {
   /** Only for a shared name: the peer whose instances the rows are, and the state of that peering. */
   readonly peer?: string
   readonly peerState?: string
-  /** Only for the kind `services`, whose rows lack these names although they resolve. */
+  /** Only for the kinds `services` and `checks`. These names resolve, but their local instances are not in the rows. */
   readonly sharedNames?: readonly string[]
   /** Only the kind `reply` has this. */
   readonly frame?: ReplyFrame

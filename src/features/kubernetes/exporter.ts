@@ -64,7 +64,7 @@ export class Exporter {
     const { cluster, reports } = this.#parts
     const { cancellation } = this.#term
     cancellation.onCancel(cluster.changes.add(this.#wakeup.wake))
-    void this.#follow('/v1/catalog/services', cancellation, (reply) => this.#setNames(reply))
+    void this.#follow('/v1/catalog/services?local', cancellation, (reply) => this.#setNames(reply))
     while (!cancellation.cancelled) {
       const hasWorked = await reports.attempt('exporter', this.#pass())
       await this.#wakeup.sleep(hasWorked && this.#refused.size === 0 ? passEveryMs : retryMs, cancellation)

@@ -47,7 +47,7 @@ export interface StateWriter extends StateView {
   store<Store extends CustomStore>(table: StoreRef<Store>): Store
   /** When the leader wrote the current log entry, in seconds since 1970. Every entry has it from format level 4. */
   readonly writtenAt: number | undefined
-  /** Reports that a name has become shared, or local again. Its readers wake, and get a higher index. */
+  /** Reports that a name has become shared, listed, or local again. Its readers wake, and get a higher index. */
   sharingChanged(service: string, index: number): void
   /** The author of the log entry, if the handler has set one. */
   readonly author: Author | undefined

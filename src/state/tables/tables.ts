@@ -46,7 +46,7 @@ export class Tables implements StateWriter {
    * must keep their values, because clients use them for check-and-set, and later ones must be higher.
    */
   indexOffset = 0
-  /** When a name last became shared or local, which the history of instances does not show. Like it, no snapshot has this. */
+  /** When a name last became shared, listed or local, which the history of instances does not show. Like it, no snapshot has this. */
   sharingChangedAt = 0
   #formatLevel = firstLevel
 

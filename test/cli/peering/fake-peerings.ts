@@ -70,7 +70,8 @@ export class FakePeerings {
 
   #read(namespace: string, path: string): Answer {
     const name = path.split('/').at(-1) ?? ''
-    if (path.startsWith('namespace/')) return name === 'none' ? [404] : [200, { Name: name }]
+    if (path.startsWith('namespace/'))
+      return name === 'none' ? [404] : [200, { Name: name, Production: name === 'prod' }]
     if (path === 'peerings') return [200, this.#peeringsIn(namespace)]
     if (path.startsWith('health/')) return [200, this.#health(namespace, name)]
     if (!path.startsWith('peering/')) return [200, []]
@@ -91,7 +92,9 @@ export class FakePeerings {
     const [key, exporter] = (owner && this.#otherHalf(owner)) ?? []
     if (owner && !exporter?.Exports.includes(service)) return []
     const Status = this.instances.get(`${key?.split('/')[0] ?? namespace}/${service}`)
-    return Status ? [{ Checks: [{ Status }] }] : []
+    return Status
+      ? [{ Node: { Address: '10.0.0.1' }, Service: { PeerName: owner?.Name }, Checks: [{ Status }] }]
+      : []
   }
 
   #write(

@@ -135,6 +135,7 @@ test.each<[string, string, Record<string, object>?]>([
   ['cannot be a shared name', 'services share -name=* -from=default -to=dev'],
   ['cannot be a shared name', 'services share -name=Consul -from=default -to=dev'],
   ['instances of its own in default', 'services share -name=vault -from=dev -to=default'],
+  ['use -listed=false without -remove', `${share} -remove -listed=false`],
   ['already answered by the peer east', share, { 'dev/east': { SharedNames: ['vault'] } }],
   ['ns-dev in default does not lead', share, { 'default/ns-dev': {} }],
   ['ns-dev in default does not lead', `${share} -remove`, { 'default/ns-dev': { State: 'FAILING' } }],
@@ -160,4 +161,59 @@ test.each([
   onTestFinished(() => clock.mockRestore())
   expect(await fake.run(share)).toMatchObject({ code: 1, stderr: expect.stringContaining(reason) })
   expect(Object.fromEntries(fake.peerings)).toMatchObject(shared)
+})
+
+test('-listed says what it does, stays without the flag, and ends with -listed=false', async () => {
+  const fake = await world()
+  const listedAfter = async (flag: string) => {
+    const { stdout } = await fake.run(share + flag)
+    return [
+      stdout.split('\n').at(-3),
+      (fake.peerings.get('dev/ns-default') as { ListedNames?: string[] }).ListedNames,
+    ]
+  }
+  expect([await listedAfter(' -listed'), await listedAfter(''), await listedAfter(' -listed=false')]).toEqual(
+    [
+      [
+        'vault is listed in namespace dev: proxies there obey the tags that default sets, and Prometheus scrapes its instances',
+        ['vault'],
+      ],
+      [undefined, ['vault']],
+      ['vault is not listed in namespace dev', []],
+    ],
+  )
+})
+
+test.each([
+  ['default', 'prod', true],
+  ['prod', 'dev', false],
+  ['default', 'dev', false],
+])('sharing from %s to %s warns of production: %s', async (from, to, warns) => {
+  const fake = await world()
+  fake.instances.set(`${from}/vault`, 'passing')
+  const { code, stderr } = await fake.run(`services share -name=vault -from=${from} -to=${to}`)
+  expect([code, stderr.includes('prod is marked as production')]).toEqual([0, warns])
+})
+
+test("swapped flags do not advise deregistering production's instances", async () => {
+  const fake = await world()
+  fake.instances.set('prod/vault', 'passing')
+  const { stderr } = await fake.run('services share -name=vault -from=dev -to=prod')
+  expect(stderr).toMatch(/check whether you meant -from=prod -to=dev\n$/)
+})
+
+test('after 30 seconds it names the cause of a skipped instance', async () => {
+  const StreamStatus = { ImportProblems: { vault: '1 instance skipped, the first because of its address' } }
+  const fake = await world({
+    'default/ns-dev': {},
+    'dev/ns-default': { PeerID: 'id-of-ns-dev', StreamStatus },
+  })
+  fake.instances.set('default/vault', '')
+  let nowMs = 0
+  const clock = vi.spyOn(performance, 'now').mockImplementation(() => (nowMs += 20_000))
+  onTestFinished(() => clock.mockRestore())
+  expect(await fake.run(share)).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('seconds: 1 instance skipped'),
+  })
 })

@@ -166,6 +166,7 @@ test.each<readonly [string, object, number, string]>([
   ['PUT /v1/peering/east', { SharedNames: ['Consul'] }, 400, 'cannot be a shared name'],
   ['PUT /v1/peering/east', { SharedNames: ['LOCAL'] }, 400, 'has local instances'],
   ['PUT /v1/peering/east', { SharedNames: ['Taken'] }, 400, 'shared name of the peer dialed'],
+  ['PUT /v1/peering/east', { ListedNames: ['mail'] }, 400, 'mail is not a shared name of east'],
   ['GET /v1/peering/none', {}, 404, 'not found'],
 ])('%s with case %# is refused, and stores nothing', async (line, body, status, text) => {
   const { leader, send, register } = world()
@@ -241,6 +242,18 @@ test('a PUT replaces only the given lists, and honours cas', async () => {
   expect(leader.peering()).toMatchObject({ sharedNames: ['mail'], exports: ['a'] })
 })
 
+test('only a change of the listed names needs format level 10', async () => {
+  const { leader, send } = world()
+  const { registry } = leader.accept('east', { sharedNames: ['mail'] })
+  const levels: number[] = []
+  const write = registry.write.bind(registry)
+  registry.write = (command) => (levels.push(registry.state.schema.levelFor(command)), write(command))
+  for (const ListedNames of [[], ['Mail']]) await send('PUT /v1/peering/east', { ListedNames })
+  expect((await send('GET /v1/peering/east')).json).toMatchObject({ ListedNames: ['mail'] })
+  await send('PUT /v1/peering/east', { SharedNames: [], ListedNames: ['mail'] })
+  expect([levels, leader.peering().listedNames]).toEqual([[9, 10, 9], undefined])
+})
+
 test('through an older agent, writes always fail, and reads once there is a peering', async () => {
   const { leader, send } = world()
   const statuses = async () => [
@@ -263,6 +276,7 @@ describe('rights', () => {
     ['POST /v1/peering/token', { PeerName: 'east' }, [manage, rule('shared', 'write'), rule('sent', 'read')]],
     ['DELETE /v1/peering/east', {}, [manage, rule('shared', 'write')]],
     ['PUT /v1/peering/east', { SharedNames: ['b'] }, [manage, rule('shared', 'write'), rule('b', 'write')]],
+    ['PUT /v1/peering/east', { ListedNames: ['Shared'] }, [manage, rule('shared', 'write')]],
     ['PUT /v1/peering/east', { Exports: [] }, [manage, mesh]],
     [
       'PUT /v1/peering/east',

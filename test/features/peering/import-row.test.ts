@@ -4,7 +4,13 @@ import { encode } from '../../../src/features/peering/protocol/messages.ts'
 import type { Instance } from '../../../src/gen/subscribe/Instance.ts'
 import { instance } from './far-side.ts'
 
-const place = { peer: 'prod', namespace: undefined, domains: ['alt.example.com', 'consul'] }
+const place = {
+  peer: 'prod',
+  namespace: undefined,
+  datacenter: 'dc1',
+  domains: ['alt.example.com', 'consul'],
+  isCommonAgent: (node: string) => node.startsWith('agent'),
+}
 const rowOf = (sent: Instance) => importRow(encode('Instance', sent), 'a', place)
 
 test.each([
@@ -64,6 +70,10 @@ test.each([
   ['smtp.service.consul', undefined, 'smtp.service.prod.peer.consul'],
   ['V2.Smtp.Service.Consul.', undefined, 'v2.smtp.service.prod.peer.consul'],
   ['h1.node.alt.example.com', undefined, 'h1.node.prod.peer.alt.example.com'],
+  ['Agent1.node.consul', 'dev', 'Agent1.node.consul'],
+  ['agent.example.com.node.dc1.consul.', 'dev', 'agent.example.com.node.dc1.consul.'],
+  ['agent1.node.dc1.dc.alt.example.com', 'dev', 'agent1.node.dc1.dc.alt.example.com'],
+  ['agent1.service.consul', undefined, 'agent1.service.prod.peer.consul'],
   ['smtp.service.consul', 'dev', 'smtp.service.dev.ns.prod.peer.consul'],
 ])('the address %s in the namespace %s becomes %s', (address, namespace, expected) => {
   expect(addressAtPeer(address, { ...place, namespace })).toBe(expected)
@@ -75,6 +85,9 @@ test.each([
   'db.service.dc1.consul',
   'db.service.prod.ns.consul',
   'db.service.x.peer.consul',
+  'h1.node.dc1.consul',
+  'agent1.node.dc2.consul',
+  'agent1.node.x.peer.consul',
 ])('the address %s has no form for a peer', (address) =>
   expect(() => addressAtPeer(address, place)).toThrow('resolved in this cluster'),
 )

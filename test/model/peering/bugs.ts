@@ -50,4 +50,22 @@ export const bugs = {
     operations: sharing,
     finding: /step 4: .*web.* is \[\] instead of \[9001/,
   },
+  'lists-do-not-wait-for-imports': {
+    file: 'src/state/shared-lists.ts',
+    find: ', ...imported])]',
+    replace: '])]',
+    operations: [...sharing, { type: 'list', names: ['web'] }, { type: 'export', names: [] }],
+    finding: /step 6: blocking .* is \[(9001 passing|listed)\] instead of \[\]/,
+  },
+  'host-without-servers-lists-hidden-instances': {
+    file: 'src/features/cache/client/own/own-node.ts',
+    find: '!sharedNames.has(foldCase(service))',
+    replace: 'true',
+    operations: [
+      ...sharing,
+      { type: 'stop-servers' },
+      { type: 'register', side: 'importer', service: 'web', number: 1, status: 'passing' },
+    ],
+    finding: /step 6: blocking .* at a is \[(1001 passing|listed)\]/,
+  },
 } satisfies Record<string, Bug>

@@ -15,13 +15,14 @@ import {
 
 export type PeeringPlan = Plan<Step<Operation>>
 
-/** Besides those of the external host. */
+/** Besides those of the external host, and listings. */
 const stepsPerRun = 45
 
 export function planOf(seed: number, hasAccessControl: boolean): PeeringPlan {
   const dice = new Dice(seed)
-  // The external host has dice of its own, so that a seed keeps its other steps.
+  // The external host and listings have dice of their own, so that a seed keeps its other steps.
   const hostDice = new Dice(seed + 1)
+  const listDice = new Dice(seed + 2)
   const steps: Step<Operation>[] = []
   let world = firstWorld
   const add = (operation: Operation): void => {
@@ -35,6 +36,12 @@ export function planOf(seed: number, hasAccessControl: boolean): PeeringPlan {
     count++
     while (world.hasServers && hostDice.chance(isHostExported(world) ? 0.55 : 0.08))
       add(drawForHost(hostDice, world))
+    const listing = {
+      type: 'list',
+      names: listDice.chance(0.7) ? world.sharedNames : listDice.some(services, listDice.pick([0, 1])),
+    } as const
+    const isUnlisted = world.listedNames.length < world.sharedNames.length
+    if (listDice.chance(isUnlisted ? 0.4 : 0.08) && isPossible(world, listing)) add(listing)
   }
   return { seed, hasAccessControl, steps }
 }
@@ -106,6 +113,7 @@ function isPossible(world: World, operation: Operation): boolean {
     case 'export':
       return world.hasServers && world.halves.includes('exporter')
     case 'share':
+    case 'list':
       return world.hasServers && world.halves.includes('importer')
     case 'delete-peering':
       return world.hasServers && world.halves.includes(operation.side)

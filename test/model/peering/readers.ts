@@ -79,6 +79,27 @@ const list: Endpoint = {
   rowsOf: (names: object, service) => (service in names ? ['listed'] : []),
   expected: (instances) => (instances.length > 0 ? ['listed'] : []),
 }
+const localList: Endpoint = { ...list, target: () => 'catalog/services?local&' }
+
+interface CheckJson {
+  readonly ServiceID: string
+  readonly ServiceName: string
+  readonly Status: string
+  readonly PeerName?: string
+}
+
+function checkRow({ ServiceID, Status, PeerName }: CheckJson, service: Service): string {
+  const number = Number(ServiceID.at(-1)) as Instance['number']
+  return rowOf(portOf({ side: PeerName ? 'exporter' : 'importer', service, number }), Status, undefined)
+}
+
+const allChecks: Endpoint = {
+  target: () => 'health/state/any?',
+  rowsOf: (rows: CheckJson[], service) =>
+    rows.filter(({ ServiceName }) => ServiceName === service).map((row) => checkRow(row, service)),
+  expected: (instances) => instances.map((each) => rowOf(portOf(each), each.status, undefined)),
+}
+const serviceChecks: Endpoint = { ...allChecks, target: (service) => `health/checks/${service}?` }
 const node: Endpoint = {
   target: () => 'catalog/node/a?',
   rowsOf: (found: { Services: Record<string, { Service: string; Port: number }> } | null, service) =>
@@ -89,7 +110,7 @@ const node: Endpoint = {
 export function readersOf(site: Site, namespace: string): Reader[] {
   return services.flatMap((service) => {
     const named = (naming: Naming): Subject => ({ site, namespace, service, naming })
-    const [peer, plain, local] = [named('peer'), named('plain'), named('local')]
+    const [peer, plain, lists, local] = [named('peer'), named('plain'), named('list'), named('local')]
     return [
       ...[peer, plain].flatMap((subject) => [
         httpReader(subject, health, 's1', 'consistent'),
@@ -106,9 +127,12 @@ export function readersOf(site: Site, namespace: string): Reader[] {
           ? [limitedReader(subject, 's1', ''), limitedReader(subject, 'a', 'stale')]
           : []),
       ]),
-      ...[peer, local].flatMap((subject) => [
-        httpReader(subject, list, 'a', ''),
-        httpReader(subject, node, 's1', ''),
+      ...[peer, local].map((subject) => httpReader(subject, node, 's1', '')),
+      httpReader(peer, list, 'a', ''),
+      httpReader(local, localList, 'a', ''),
+      ...[list, allChecks, serviceChecks].flatMap((endpoint) => [
+        blockingReader(lists, endpoint, 's2', ''),
+        blockingReader(lists, endpoint, 'a', 'stale'),
       ]),
       streamReader(plain, 'a'),
       dnsReader(local, 's1'),

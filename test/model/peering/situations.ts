@@ -8,6 +8,9 @@ const hasSharedImports = (world: World): boolean =>
 const hidesNamesake = (world: World): boolean =>
   world.sharedNames.some((name) => instancesOf(world, name, 'local').length > 0)
 
+const hasListedImports = (world: World): boolean =>
+  world.listedNames.some((name) => instancesOf(world, name, 'list').length > 0)
+
 export const situations: Readonly<Record<string, (before: World, operation: Operation) => boolean>> = {
   'a shared name hides a namesake without servers': (world) =>
     !world.hasServers && hasSharedImports(world) && hidesNamesake(world),
@@ -23,7 +26,11 @@ export const situations: Readonly<Record<string, (before: World, operation: Oper
     type === 'delete-peering' && hasSharedImports(world),
   'sharing ends': (world, operation) =>
     operation.type === 'share' && hasSharedImports(world) && !hasSharedImports(apply(world, operation)),
-  'sharing is refused': isRefused,
+  'sharing is refused': (world, operation) => operation.type === 'share' && isRefused(world, operation),
+  'a listed name hides a namesake without servers': (world) =>
+    !world.hasServers && hasListedImports(world) && hidesNamesake(world),
+  'a listed name leaves the lists': (world, operation) =>
+    hasListedImports(world) && !hasListedImports(apply(world, operation)),
   'an exported host dies': (world, { type }) => type === 'host-dies' && isHostExported(world),
   'an exported host returns': (world, { type }) => type === 'host-returns' && isHostExported(world),
   'an exported host changes its address': (world, { type }) => type === 'move-host' && isHostExported(world),

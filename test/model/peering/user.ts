@@ -60,9 +60,10 @@ export class User {
 
   /** Returns false if the cluster refuses it. */
   async perform(operation: Operation, before: World): Promise<boolean> {
-    if (operation.type !== 'share') return this.#insist(operation, before).then(() => true)
+    if (operation.type !== 'share' && operation.type !== 'list')
+      return this.#insist(operation, before).then(() => true)
     const { status, text } = await send(this.#site.address('a'), `PUT /v1/peering/${peerName}`, {
-      body: { SharedNames: operation.names },
+      body: { [operation.type === 'share' ? 'SharedNames' : 'ListedNames']: operation.names },
       namespace: this.namespaces.importer,
     })
     if (status !== 200 && status !== 400) throw new Error(`sharing fails with ${status} ${text}`)

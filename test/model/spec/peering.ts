@@ -37,6 +37,8 @@ export interface World {
   readonly halves: readonly Side[]
   readonly exports: readonly (Service | '*')[]
   readonly sharedNames: readonly Service[]
+  /** A part of `sharedNames`. */
+  readonly listedNames: readonly Service[]
   /** What the limited token may read in the importer's namespace. In the exporter's, it may read everything. */
   readonly permitted: readonly Service[]
   readonly hasServers: boolean
@@ -49,7 +51,7 @@ export type Operation =
   | { readonly type: 'move-host'; readonly address: string }
   | { readonly type: 'host-dies' | 'host-returns' | 'remove-host' }
   | { readonly type: 'export'; readonly names: World['exports'] }
-  | { readonly type: 'share' | 'permit'; readonly names: readonly Service[] }
+  | { readonly type: 'share' | 'list' | 'permit'; readonly names: readonly Service[] }
   | { readonly type: 'delete-peering'; readonly side: Side }
   | { readonly type: 'peer' | 'restart-leader' | 'stop-servers' | 'start-servers' }
 
@@ -62,6 +64,7 @@ export const firstWorld: World = {
   halves: [],
   exports: [],
   sharedNames: [],
+  listedNames: [],
   permitted: ['web'],
   hasServers: true,
 }
@@ -71,8 +74,9 @@ export const portOf = ({ side, service, number }: Omit<Instance, 'status'>): num
 
 export const isLinked = ({ halves }: World): boolean => halves.length === 2
 
-/** A name with local instances cannot become shared. One that is shared already stays so. */
+/** A name with local instances cannot become shared. One that is shared already stays so. Only a shared name can be listed. */
 export function isRefused({ inCatalog, sharedNames }: World, operation: Operation): boolean {
+  if (operation.type === 'list') return operation.names.some((name) => !sharedNames.includes(name))
   if (operation.type !== 'share') return false
   const added = operation.names.filter((name) => !sharedNames.includes(name))
   return inCatalog.some(({ side, service }) => side === 'importer' && added.includes(service))
@@ -83,7 +87,10 @@ export function apply(world: World, operation: Operation): World {
   return next.hasServers ? { ...next, inCatalog: next.instances } : next
 }
 
-function changeOf({ instances, halves, externalHost: host }: World, operation: Operation): Partial<World> {
+function changeOf(
+  { instances, halves, listedNames, externalHost: host }: World,
+  operation: Operation,
+): Partial<World> {
   const without = (place: Place): Instance[] => instances.filter((each) => portOf(each) !== portOf(place))
   switch (operation.type) {
     case 'register':
@@ -103,7 +110,12 @@ function changeOf({ instances, halves, externalHost: host }: World, operation: O
     case 'export':
       return { exports: operation.names }
     case 'share':
-      return { sharedNames: operation.names }
+      return {
+        sharedNames: operation.names,
+        listedNames: listedNames.filter((name) => operation.names.includes(name)),
+      }
+    case 'list':
+      return { listedNames: operation.names }
     case 'permit':
       return { permitted: operation.names }
     case 'peer':
@@ -111,24 +123,25 @@ function changeOf({ instances, halves, externalHost: host }: World, operation: O
     case 'delete-peering':
       return {
         halves: halves.filter((side) => side !== operation.side),
-        ...(operation.side === 'exporter' ? { exports: [] } : { sharedNames: [] }),
+        ...(operation.side === 'exporter' ? { exports: [] } : { sharedNames: [], listedNames: [] }),
       }
     default:
       return { hasServers: operation.type !== 'stop-servers' }
   }
 }
 
-/** `peer` names the peer, `plain` does not, and `local` is an entry point that ignores shared names. */
-export type Naming = 'peer' | 'plain' | 'local'
+/** `peer` names the peer, `plain` does not, `list` is a list of services or checks, and `local` is an entry point that ignores shared names. */
+export type Naming = 'peer' | 'plain' | 'list' | 'local'
 
 export const meansPeer = ({ sharedNames }: World, service: Service, naming: Naming): boolean =>
-  naming === 'peer' || (naming === 'plain' && sharedNames.includes(service))
+  naming === 'peer' || (naming !== 'local' && sharedNames.includes(service))
 
 /** Health plays no part in the choice of the side. Without servers, a host still knows its own instances. */
 export function instancesOf(world: World, service: Service, naming: Naming): Instance[] {
   const of = (side: Side, all: readonly Instance[]): Instance[] =>
     all.filter((each) => each.side === side && each.service === service)
   if (!meansPeer(world, service, naming)) return of('importer', world.instances)
+  if (naming === 'list' && !world.listedNames.includes(service)) return []
   const isExported = world.exports.includes(service) || world.exports.includes('*')
   return isLinked(world) && isExported ? of('exporter', [...world.inCatalog, ...onExternalHost(world)]) : []
 }

@@ -77,6 +77,11 @@ function linesOf(peering: Peering): string[] {
     `Exported Services: ${countOf(stream.ExportedServices)}`,
     ...section('Exports', peering.Exports),
     ...section('Shared Names', peering.SharedNames),
+    ...section('Listed Names', peering.ListedNames),
+    ...section(
+      'Import Problems',
+      Object.entries(stream.ImportProblems ?? {}).map((pair) => pair.join(': ')),
+    ),
     '',
     `Last Heartbeat:    ${stream.LastHeartbeat ?? 'never'}`,
     `Last Send:         ${stream.LastSend ?? 'never'}`,

@@ -72,7 +72,7 @@ export const isSameName = (a: string, b: string): boolean => a.toLowerCase() ===
 export const hasName = (names: readonly string[] | null | undefined, name: string): boolean =>
   names?.some((each) => isSameName(each, name)) ?? false
 
-type List = 'SharedNames' | 'Exports'
+type List = 'SharedNames' | 'ListedNames' | 'Exports'
 
 /** Resolves with whether the list has changed. */
 export function addToList(api: AgentApi, peer: string, list: List, name: string): Promise<boolean> {

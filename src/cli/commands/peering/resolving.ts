@@ -1,8 +1,8 @@
 /** The last step of `services share`: waits until the name resolves, or finds out why it does not. */
 import { performance } from 'node:perf_hooks'
 import { setTimeout as sleep } from 'node:timers/promises'
+import type { HealthEntry, Peering } from '../../../../sdk/src/index.ts'
 import { printable } from '../../../base/syntax/printable.ts'
-import type { InstanceJson } from '../../../key-plan/verdict.ts'
 import type { AgentApi } from '../../agent-api.ts'
 import { CliError, TransientCliError } from '../../cli-error.ts'
 import type { Pair } from './pair.ts'
@@ -12,16 +12,18 @@ const waitMs = 30_000
 const pollMs = 200
 
 /** `consistent` keeps an agent from answering out of its cache. */
-export const instancesOf = (api: AgentApi, service: string): Promise<readonly InstanceJson[]> =>
+export const instancesOf = (api: AgentApi, service: string): Promise<readonly HealthEntry[]> =>
   api.get(`/v1/health/service/${encodeURIComponent(service)}`, { consistent: true })
 
-const isUsable = ({ Checks }: InstanceJson): boolean => Checks.every(({ Status }) => Status !== 'critical')
+const isUsable = ({ Checks }: HealthEntry): boolean => Checks.every(({ Status }) => Status !== 'critical')
 
-export async function untilResolved(pair: Pair, service: string): Promise<void> {
+/** Resolves with the instances that the target finds. */
+export async function untilResolved(pair: Pair, service: string): Promise<readonly HealthEntry[]> {
   const { source, target } = pair
   for (const endMs = performance.now() + waitMs; performance.now() < endMs; await sleep(pollMs)) {
     try {
-      if ((await instancesOf(target.api, service)).some(isUsable)) return
+      const instances = await instancesOf(target.api, service)
+      if (instances.some(isUsable)) return instances
     } catch (error) {
       // Reads fail with status 500 until the first data of a new peering has arrived.
       if (!(error instanceof TransientCliError)) throw error
@@ -33,15 +35,24 @@ export async function untilResolved(pair: Pair, service: string): Promise<void> 
   )
 }
 
+export function importProblemOf({ StreamStatus }: Peering, service: string): string | undefined {
+  return new Map(Object.entries(StreamStatus.ImportProblems ?? {})).get(service.toLowerCase())
+}
+
 async function whyUnresolved({ source, target }: Pair, service: string): Promise<string> {
-  const halves = [await readPeering(target.api, target.peer), await readPeering(source.api, source.peer)]
+  const halves = [
+    await readPeering(target.api, target.peer),
+    await readPeering(source.api, source.peer),
+  ] as const
   const broken = halves.find(({ State }) => State !== 'ACTIVE')
   const error = halves.find(({ StreamStatus }) => StreamStatus.LastError)?.StreamStatus.LastError
   if (broken) return `the peering ${broken.Name} is ${broken.State}${error ? `: ${error}` : ''}`
+  const problem = importProblemOf(halves[0], service)
+  if (problem) return problem
   const instances = await instancesOf(source.api, service)
   if (instances.length === 0) return `${source.namespace} has no instance of it that this token may read`
   if (instances.some(({ Service }) => Service?.PeerName))
     return `it is a shared name in ${source.namespace} too, and imports are not passed on`
   if (!instances.some(isUsable)) return `all its instances in ${source.namespace} are critical`
-  return `its instances have not arrived, or this token may not read them in ${target.namespace}; look for the condition peering-incomplete`
+  return `its instances have not arrived, or this token may not read them in ${target.namespace}`
 }

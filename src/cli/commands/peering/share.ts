@@ -6,17 +6,11 @@ import { clusterFlags, type AgentApi } from '../../agent-api.ts'
 import { CliError } from '../../cli-error.ts'
 import { agentCommand } from '../../command.ts'
 import type { CliEnvironment } from '../../environment.ts'
+import { addressWarnings } from './addresses.ts'
 import { required } from './flags.ts'
+import { expectNoListing, listedFlag, setListing } from './listing.ts'
 import { printExports, warnOfOlderAgents } from './notices.ts'
-import {
-  connect,
-  expectOwnPair,
-  expectPairable,
-  isConnected,
-  readPair,
-  type Half,
-  type Pair,
-} from './pair.ts'
+import { connect, isConnected, openPair, type Half, type Pair } from './pair.ts'
 import { addToList, deletePeering, findPeering, hasName, removeFromList } from './requests.ts'
 import { instancesOf, untilResolved } from './resolving.ts'
 
@@ -25,12 +19,14 @@ export const share = agentCommand({
   usage: '-name=NAME -from=NAMESPACE -to=NAMESPACE [flags]',
   examples: [
     ['Let dev use the one Vault', '-name=vault -from=default -to=dev'],
-    ['End that', '-name=vault -from=default -to=dev -remove'],
+    ["Let dev's Traefik route mail too", '-name=mail -from=default -to=dev -listed'],
+    ['End a share', '-name=vault -from=default -to=dev -remove'],
   ],
   flags: {
     name: { kind: 'text', value: 'NAME', help: 'Name of the service; required' },
     from: { kind: 'text', value: 'NAMESPACE', help: 'Where it is registered; required' },
     to: { kind: 'text', value: 'NAMESPACE', help: 'Where it should resolve too; required' },
+    ...listedFlag,
     remove: { kind: 'boolean', help: 'Stop sharing it, and delete the peerings once they are unused' },
     datacenter: clusterFlags.datacenter,
   },
@@ -40,26 +36,45 @@ export const share = agentCommand({
     const [from, to] = [required('from', flags.from), required('to', flags.to)]
     if (hasName(['*', 'consul'], service))
       throw new CliError(`${service} cannot be a shared name; name one of your own services`)
-    await expectPairable(api, from, to)
-    const pair = await readPair(api, from, to)
-    expectOwnPair(pair)
-    await (flags.remove ? stopSharing : startSharing)(cli, pair, service)
+    expectNoListing(flags)
+    const pair = await openPair(api, from, to).catch(explainFixedPort)
+    await (flags.remove ? stopSharing(cli, pair, service) : startSharing(cli, pair, service, flags.listed))
   },
 })
 
-async function startSharing(cli: CliEnvironment, pair: Pair, service: string): Promise<void> {
+function explainFixedPort(error: unknown): never {
+  if (!(error instanceof CliError) || error.errorCode !== 'namespace.not-served') throw error
+  throw new CliError(
+    'Error sharing the service: this port serves only one namespace, and the command changes two. Set -http-addr to the ordinary port of a server, or of another agent without default_namespace',
+    error.exitCode,
+    error.errorCode,
+  )
+}
+
+async function startSharing(
+  cli: CliEnvironment,
+  pair: Pair,
+  service: string,
+  isListed: boolean | undefined,
+): Promise<void> {
   const { source, target } = pair
-  await expectFreeName(target, service)
+  await expectFreeName(pair, service)
+  if (target.isProduction && !source.isProduction)
+    cli.printError(
+      `Warning: ${target.namespace} is marked as production and ${source.namespace} is not. Whoever can register ${service} in ${source.namespace} gets production's calls.`,
+    )
   const needsLink = !isConnected(pair)
   await withdrawLeftovers(cli, source, target)
   await withdrawLeftovers(cli, target, source)
   if (needsLink) await connect(pair)
   await addToList(source.api, source.peer, 'Exports', service)
   await addToList(target.api, target.peer, 'SharedNames', service)
+  await setListing(target.api, cli, { peer: target.peer, service, source: source.namespace, isListed })
   if (needsLink) for (const { api, peer } of [source, target]) await printExports(api, cli, peer)
   await warnOfOlderAgents(source.api, cli)
-  await untilResolved(pair, service)
+  const instances = await untilResolved(pair, service)
   cli.print(`${service} of ${source.namespace} now resolves in ${target.namespace}\n`)
+  for (const warning of await addressWarnings(pair, service, instances)) cli.printError(`Warning: ${warning}`)
 }
 
 /**
@@ -76,17 +91,22 @@ async function withdrawLeftovers(cli: CliEnvironment, half: Half, other: Half): 
 }
 
 /** The servers would refuse the name too, but only in the last step, with the service already exported. */
-async function expectFreeName({ namespace, api, found, others }: Half, service: string): Promise<void> {
+async function expectFreeName({ source, target }: Pair, service: string): Promise<void> {
+  const { namespace, api, found, others } = target
   if (hasName(found?.SharedNames, service)) return
   const owner = others.find(({ SharedNames }) => hasName(SharedNames, service))
   if (owner)
     throw new CliError(
       `${service} in ${namespace} is already answered by the peer ${owner.Name}; first run 'peering use -namespace=${namespace} -name=${owner.Name} -service=${service} -remove'`,
     )
-  if ((await instancesOf(api, service)).length > 0)
-    throw new CliError(
-      `${service} has instances of its own in ${namespace}, which a shared name would hide; deregister them first`,
-    )
+  // A parallel run may have shared the name meanwhile.
+  if ((await instancesOf(api, service)).every(({ Service }) => Service?.PeerName === target.peer)) return
+  const remedy = target.isProduction
+    ? `${namespace} is marked as production, so check whether you meant -from=${namespace} -to=${source.namespace}`
+    : 'deregister them first'
+  throw new CliError(
+    `${service} has instances of its own in ${namespace}, which a shared name would hide; ${remedy}`,
+  )
 }
 
 async function stopSharing(cli: CliEnvironment, { source, target }: Pair, service: string): Promise<void> {

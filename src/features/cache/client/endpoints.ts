@@ -15,7 +15,7 @@ import type { ApiReply } from '../../../ports/request.ts'
 import { exactHeader, type RouteFacts } from '../../../ports/route.ts'
 import type { ListQuery, PeeringStatus, Query } from '../../../state/reader.ts'
 import { foldCase } from '../../../state/topics.ts'
-import type { Kind, ReplyFrame, Subject } from '../protocol.ts'
+import { localChecks, type Kind, type ReplyFrame, type Subject } from '../protocol.ts'
 import { shapes } from '../rows.ts'
 import type { Content, Entry } from './entry.ts'
 import type { Shown } from './own/shown.ts'
@@ -47,7 +47,7 @@ const byHandler = new Map<unknown, Endpoint>([
   [health.readService, endpoint('service', health.readInstances, 'filter', 'node-meta', 'tag', 'passing')],
   [health.readServiceChecks, endpoint('service-checks', answerChecks, 'filter')],
   [health.readNodeChecks, endpoint('node-checks', answerChecks, 'filter')],
-  [health.readChecksInState, endpoint('checks', answerChecks, 'filter')],
+  [health.readChecksInState, endpoint('checks', answerChecks, 'filter', 'local')],
   [catalog.readService, endpoint('service', catalog.readInstances, 'filter', 'node-meta', 'tag')],
   [catalog.listServices, endpoint('services', answerTags)],
   [catalog.listNodes, endpoint('nodes', catalog.answerNodes, 'filter', 'node-meta')],
@@ -75,6 +75,7 @@ export function subjectOf({ request, query, rest }: Call): Subject | undefined {
   if (kind === 'services' || kind === 'nodes') return `${kind}:`
   if (kind === 'key' && query.has('recurse')) return `prefix:${rest}`
   if (rest === '' || (kind === 'checks' && !statuses.has(rest))) return undefined
+  if (query.has('local')) return rest === 'any' ? `checks:${localChecks}` : undefined
   return `${kind}:${kind === 'key' ? rest : foldCase(rest)}`
 }
 

@@ -52,7 +52,7 @@ export class Entry {
   isRepeated = false
   /** A blocking query has waited for its changes. */
   isWatched = false
-  /** The entry has had rows, so a service whose last instance is gone stays in use. */
+  /** The entry has had rows, or has told of a shared name. So a service whose last instance is gone stays in use. */
   hasExisted = false
   /** The entry is listed in the configuration. */
   isPinned = false
@@ -99,7 +99,7 @@ export class Entry {
     this.content = { version, index, marks, rows, sizes, generation }
     this.bytes = sizes.reduce((sum, size) => sum + size, this.subject.length)
     this.origin = { epoch, rights, applied }
-    this.hasExisted ||= rows.length > 0
+    this.hasExisted ||= rows.length > 0 || marks.peer !== undefined || marks.sharedNames !== undefined
   }
 
   /** Calls `run` once, when the content has changed or a reader may have to decide differently. */

@@ -6,7 +6,7 @@ import type { ApiReply } from '../../../ports/request.ts'
 import { decodeBody, object, optional } from '../../../records/decode.ts'
 import { texts } from '../../../records/types.ts'
 import { foldCase } from '../../../state/topics.ts'
-import { peeringTable, type Peering } from '../state/peerings.ts'
+import { peeringTable, type Peering, type PeeringPatch } from '../state/peerings.ts'
 import type { PeeringContext } from './context.ts'
 import { requireExporting, requireSharing } from './rights.ts'
 import { currentPeering, notFound, storePeering } from './store.ts'
@@ -14,18 +14,24 @@ import { currentPeering, notFound, storePeering } from './store.ts'
 const namesMax = 4_096
 const nameLengthMax = 256
 
-const readLists = object({ SharedNames: optional(texts.fromJson), Exports: optional(texts.fromJson) })
+const readLists = object({
+  SharedNames: optional(texts.fromJson),
+  ListedNames: optional(texts.fromJson),
+  Exports: optional(texts.fromJson),
+})
 
 export async function setLists(context: PeeringContext, call: Call): Promise<ApiReply> {
   const name = call.rest
-  const { SharedNames, Exports } = decodeBody(call.request.body, readLists)
+  const { SharedNames, ListedNames, Exports } = decodeBody(call.request.body, readLists)
   const cas = casOf(call)
   await currentPeering(context, call, name)
   const index = await storePeering(context, name, (before) => {
     if (!before) throw notFound(name)
     if (cas !== undefined && cas !== before.modifyIndex) return undefined
+    const sharedNames = SharedNames && newSharedNames(context, call, before, SharedNames)
     const patch = {
-      ...(SharedNames && { sharedNames: newSharedNames(context, call, before, SharedNames) }),
+      ...(sharedNames && { sharedNames }),
+      ...(ListedNames && listingPatch(call, before, sharedNames ?? before.sharedNames, ListedNames)),
       ...(Exports && { exports: newExports(context, call, before, Exports) }),
     }
     return { verb: 'update', id: before.id, patch }
@@ -68,6 +74,27 @@ function newSharedNames(
       throw badRequest(`${name} has local instances, which a shared name would hide; deregister them first`)
   }
   return [...names]
+}
+
+/** Empty if nothing changes, because a cluster below format level 10 cannot store even an empty list. */
+function listingPatch(
+  { rights }: Call,
+  before: Peering,
+  sharedNames: readonly string[],
+  given: readonly string[],
+): Pick<PeeringPatch, 'listedNames'> {
+  requireNames('ListedNames', given)
+  const names = new Set(given.map(foldCase))
+  const old = new Set(before.listedNames)
+  // A client that removes a shared name may send the other lists back as it has read them.
+  const [unshared] = names.difference(old).difference(new Set(sharedNames))
+  if (unshared !== undefined)
+    throw badRequest(
+      `ListedNames: ${unshared} is not a shared name of ${before.name}; add it to SharedNames too`,
+    )
+  const changed = names.symmetricDifference(old)
+  requireSharing(rights, changed)
+  return changed.size > 0 ? { listedNames: [...names] } : {}
 }
 
 function newExports(

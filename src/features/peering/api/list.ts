@@ -52,6 +52,12 @@ class VisibleNames {
     if (seen.length < all.length) this.headers = this.#rights.omissionHeader
     return seen
   }
+
+  /** Undefined if no entry is left. */
+  byName(all: ReadonlyMap<string, string> = new Map()): object | undefined {
+    const seen = this.among([...all.keys()])
+    return seen.length > 0 ? Object.fromEntries(seen.map((name) => [name, all.get(name)])) : undefined
+  }
 }
 
 /** The services with stored instances, which are those that `?peer` finds. */
@@ -100,6 +106,7 @@ function peeringJson(context: PeeringContext, peering: Peering, names: VisibleNa
       PeerServerAddresses: addressesOf(peering),
     }),
     SharedNames: names.among(peering.sharedNames),
+    ListedNames: names.among(peering.listedNames ?? []),
     Exports: names.among(peering.exports),
     StreamStatus: {
       ImportedServices: orNull(names.among(link?.stream?.importedNames ?? storedNames(context, peering))),
@@ -108,6 +115,7 @@ function peeringJson(context: PeeringContext, peering: Peering, names: VisibleNa
       LastReceive: timeJson(link?.lastMs('receive')),
       LastSend: timeJson(link?.lastMs('send')),
       LastError: diagnosis.causeOf(peering),
+      ImportProblems: names.byName(link?.stream?.importProblems),
     },
     CreateIndex: peering.createIndex,
     ModifyIndex: peering.modifyIndex,

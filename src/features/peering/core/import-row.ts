@@ -3,6 +3,7 @@ import { worstStatus } from '../../../base/rules/traffic.ts'
 import { formatBytes } from '../../../base/syntax/bytes.ts'
 import { readNode } from '../../../consul-json/node.ts'
 import { readService } from '../../../consul-json/service.ts'
+import { subjectOf } from '../../../dns/answer/subject.ts'
 import type { Instance } from '../../../gen/subscribe/Instance.ts'
 import type { NodeData, ServiceData } from '../../../state/records.ts'
 import { foldCase } from '../../../state/topics.ts'
@@ -17,6 +18,10 @@ export interface ImportPlace {
   readonly namespace: string | undefined
   /** Our DNS domains, in lower case and with the longest first. */
   readonly domains: readonly string[]
+  /** Ours. */
+  readonly datacenter: string
+  /** Whether the name of a node means the same agent to the peer and to us. That needs a peer in our datacenter. */
+  isCommonAgent(node: string): boolean
 }
 
 const instanceBytesMax = 131_072
@@ -98,12 +103,20 @@ function mapValues<T>(
  * An instance with the address `smtp.service.consul` means the peer's mail server. Here that name would lead to ours,
  * so it gets the peer's label. Other names in our domain, such as those of prepared queries, have no form for a peer.
  */
-export function addressAtPeer(address: string, { peer, namespace, domains }: ImportPlace): string {
+export function addressAtPeer(address: string, place: ImportPlace): string {
+  const { peer, namespace, domains } = place
   const name = address.toLowerCase().replace(/\.$/, '')
   const domain = domains.find((each) => name === each || name.endsWith(`.${each}`))
-  if (domain === undefined) return address
+  if (domain === undefined || namesCommonAgent(name, place)) return address
   const labels = name.slice(0, -domain.length - 1)
   if (!/.\.(?:service|node)$/.test(labels))
     throw invalid(`its address ${excerpt(address, 64)} would be resolved in this cluster`)
   return [labels, ...(namespace === undefined ? [] : [namespace, 'ns']), peer, 'peer', domain].join('.')
+}
+
+/** An agent has its name in all namespaces, and certificates are made for that name. No certificate has the peer's label. */
+function namesCommonAgent(name: string, place: ImportPlace): boolean {
+  const { subject, datacenter, nsLabel } = subjectOf(name.split('.'), { ...place, declared: new Map() })
+  const isLocalNode = subject.kind === 'node' && datacenter === undefined && nsLabel === undefined
+  return isLocalNode && place.isCommonAgent(subject.node)
 }

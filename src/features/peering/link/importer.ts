@@ -18,24 +18,28 @@ import {
 } from '../core/import-plan.ts'
 import type { ImportPlace } from '../core/import-row.ts'
 import { Inbox } from '../core/inbox.ts'
+import { NamedAgents } from '../core/named-agents.ts'
 import { Vacancies } from '../core/vacancies.ts'
 import { decode, resourceTypes } from '../protocol/messages.ts'
-import { excerpt, PeerError } from '../protocol/peer-error.ts'
+import { PeerError } from '../protocol/peer-error.ts'
 import { atPeer, importTable, type ImportData } from '../state/imports.ts'
+import type { Peering } from '../state/peerings.ts'
 import { ImportBatch } from './import-batch.ts'
 import type { ImportQuota } from './quota.ts'
 import type { LinkRecord } from './store.ts'
 import { sweepImports } from './sweep.ts'
 import { Workload } from './workload.ts'
 
-/** Nothing tells when there is room again. */
-const unfitRetryMs = 5_000
+/** Nothing tells when there is room again, or when a node that an address names has become an agent. */
+const recheckMs = 5_000
 
 export interface ImporterPorts {
-  readonly registry: Pick<Registry, 'state' | 'namespace' | 'write'>
+  readonly registry: Pick<Registry, 'state' | 'namespace' | 'datacenter' | 'write'>
   readonly quota: ImportQuota
   readonly clock: Clock
   readonly domains: ImportPlace['domains']
+  /** Undefined unless the peer is a namespace of this datacenter. */
+  commonAgentsOf(peering: Peering): ImportPlace['isCommonAgent'] | undefined
 }
 
 interface ImporterParts extends ImporterPorts {
@@ -46,7 +50,7 @@ interface ImporterParts extends ImporterPorts {
 
 export class Importer {
   readonly #parts: ImporterParts
-  readonly #place: ImportPlace
+  readonly #place: Omit<ImportPlace, 'isCommonAgent'>
   readonly #workload: Workload
   readonly #inbox = new Inbox()
   readonly #vacancies = new Vacancies()
@@ -54,6 +58,7 @@ export class Importer {
   readonly #unfit = new Set<string>()
   /** By service. */
   readonly #problems = new Map<string, string>()
+  #agents: NamedAgents | undefined
   #names: readonly string[] | undefined
   #isApplied = false
   #retryAtMs = 0
@@ -68,11 +73,12 @@ export class Importer {
     const { record, registry, domains, clock } = parts
     this.#parts = parts
     this.#workload = new Workload(clock)
-    this.#place = { peer: record.opened.name, namespace: registry.namespace, domains }
+    const { namespace, datacenter } = registry
+    this.#place = { peer: record.opened.name, namespace, datacenter, domains }
   }
 
-  get problems(): readonly string[] {
-    return [...this.#problems.values()]
+  get problems(): ReadonlyMap<string, string> {
+    return this.#problems
   }
 
   /** As the peer spells them. Undefined until its list has arrived. */
@@ -108,7 +114,7 @@ export class Importer {
           this.#parts.fail(error)
         }
         await this.#workload.rest(life)
-        return this.#unfit.size > 0 ? unfitRetryMs : undefined
+        return this.#unfit.size > 0 || this.#agents?.isEmpty === false ? recheckMs : undefined
       },
     }
   }
@@ -138,8 +144,8 @@ export class Importer {
     this.#ownBytes = undefined
     if (this.#comparedAt !== registry.state.restores) await this.#startOver(batch, life)
     if (clock.nowMs() >= this.#retryAtMs) {
-      for (const name of this.#unfit) this.#inbox.due.add(name)
-      this.#retryAtMs = clock.nowMs() + unfitRetryMs - 1
+      for (const name of [...this.#unfit, ...(this.#agents?.outdated() ?? [])]) this.#inbox.due.add(name)
+      this.#retryAtMs = clock.nowMs() + recheckMs - 1
     }
     const awaited = new Set(record.current()?.awaited)
     // A copy, so that a service that keeps changing cannot keep the pass from ending.
@@ -159,7 +165,7 @@ export class Importer {
 
   /** Makes every service due that has rows, is listed or is awaited. */
   async #startOver(batch: ImportBatch, life: Cancellation): Promise<void> {
-    const { record, registry } = this.#parts
+    const { record, registry, commonAgentsOf } = this.#parts
     const { restores } = registry.state
     // A write of the previous stream may still be on its way through the log, and would undo what we compare with.
     await batch.barrier()
@@ -173,6 +179,8 @@ export class Importer {
     for (const name of [...(this.#inbox.listed ?? []), ...(record.current()?.awaited ?? [])])
       this.#inbox.due.add(name)
     this.#known.clear()
+    const isCommonAgent = commonAgentsOf(record.current() ?? record.opened)
+    this.#agents = isCommonAgent && new NamedAgents(isCommonAgent)
     this.#comparedAt = restores
   }
 
@@ -188,6 +196,7 @@ export class Importer {
   async #importService(name: string, batch: ImportBatch, life: Cancellation): Promise<boolean> {
     const message = this.#inbox.messageOf(name)
     this.#unfit.delete(name)
+    this.#agents?.forget(name)
     if (!message) return false
     const { registry, clock } = this.#parts
     const rows = registry.state.table(importTable).rows().where('service', atPeer(this.#place.peer, name))
@@ -201,24 +210,29 @@ export class Importer {
       batch.add(name, write)
       if (this.#ownBytes !== undefined) this.#ownBytes += write.growth
     }
-    if (diff.known.size > 0) this.#known.set(name, diff.known)
+    // The same bytes give another row once a node that they name has become an agent.
+    if (diff.known.size > 0 && !this.#agents?.has(name)) this.#known.set(name, diff.known)
     else this.#known.delete(name)
     this.#problems.delete(name)
     if (diff.skipped > 0)
-      this.#noteProblem(name, `${counted(diff.skipped, 'instance')} skipped, the first because ${diff.fault}`)
+      this.#problems.set(
+        name,
+        `${counted(diff.skipped, 'instance')} skipped, the first because ${diff.fault}`,
+      )
     if (unfit > 0)
       this.#noteUnfit(name, `no room for ${counted(unfit, 'instance')}; ${describeLimit(this.#usage(batch))}`)
     return true
   }
 
   async #diff(name: string, message: Buffer, rows: readonly ImportData[]): Promise<ServiceDiff | undefined> {
+    const isCommonAgent = (node: string): boolean => this.#agents?.isAgent(name, node) ?? false
     try {
       return await this.#workload.run(
-        diffService(message, { name, rows, known: this.#known.get(name) }, this.#place),
+        diffService(message, { name, rows, known: this.#known.get(name) }, { ...this.#place, isCommonAgent }),
       )
     } catch (error) {
       if (!(error instanceof PeerError)) throw error
-      this.#noteProblem(name, `it keeps its last instances, because ${error.message}`)
+      this.#problems.set(name, `it keeps its last instances, because ${error.message}`)
       return undefined
     }
   }
@@ -251,10 +265,6 @@ export class Importer {
   #noteUnfit(name: string, problem: string): void {
     this.#known.delete(name)
     this.#unfit.add(name)
-    this.#noteProblem(name, problem)
-  }
-
-  #noteProblem(name: string, problem: string): void {
-    this.#problems.set(name, `import of ${excerpt(name, 64)}: ${problem}`)
+    this.#problems.set(name, problem)
   }
 }

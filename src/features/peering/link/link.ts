@@ -14,6 +14,8 @@ export interface StreamStatus {
   readonly view: StreamView | undefined
   /** Undefined while the stream is not applied, and so knows only a part of them. */
   readonly problems: readonly string[] | undefined
+  /** Why instances are missing, by case-folded service. */
+  readonly importProblems: ReadonlyMap<string, string>
   /** As the peer spells them. Undefined until its list has arrived. */
   readonly importedNames: readonly string[] | undefined
   /** A service that the peer has listed, but not sent on this stream. */

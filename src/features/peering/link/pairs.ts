@@ -1,7 +1,9 @@
 /** Two peered namespaces of one datacenter. Each sees the other's record, so they need no stream to learn of its end. */
 import { defaultNamespace } from '../../../base/rules/namespace.ts'
 import { statesOf, type Namespaces } from '../../../ports/namespaces.ts'
+import { isAgentsNode, isExternalNode } from '../../../state/catalog/agent-nodes.ts'
 import { hasOwnStore, namespaceTable } from '../../../state/namespaces/table.ts'
+import type { StateReader } from '../../../state/reader.ts'
 import { isDialer, peeringTable, type Peering } from '../state/peerings.ts'
 
 /** Undefined if the namespace does not exist. */
@@ -24,6 +26,25 @@ export function pairedNamespaceOf(namespaces: Namespaces, own: Peering): string 
   for (const [name, state] of statesOf(namespaces.root.state, namespaces))
     if (state.table(peeringTable).rows().all().some(isOtherHalf)) return name
   return ''
+}
+
+/**
+ * Tells whether the name of a node leads to the same agent in both namespaces of a pair. An external node of that name
+ * in either would take its place in DNS. Undefined for a peer elsewhere.
+ */
+export function commonAgentsOf(
+  namespaces: Namespaces,
+  own: StateReader,
+  peering: Peering,
+): ((node: string) => boolean) | undefined {
+  const paired = pairedNamespaceOf(namespaces, peering)
+  if (paired === '') return undefined
+  return (node) => {
+    const root = namespaces.root.state
+    const other = paired === defaultNamespace ? root : namespaces.others().get(paired)?.state
+    const isTaken = [own, other].some((state) => state && isExternalNode(state.catalog, node, root.catalog))
+    return isAgentsNode(root.catalog, node, undefined) && !isTaken
+  }
 }
 
 /** `terminate`: only the other half is gone. `orphan` and `delete`: its whole namespace is. */

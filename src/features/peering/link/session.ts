@@ -11,7 +11,7 @@ import type { Repeat } from '../../../server/leader/task-loop.ts'
 import type { StreamView } from '../core/status.ts'
 import { messageBytesMax, type Channel } from '../protocol/channel.ts'
 import { decode, encode, resourceTypes } from '../protocol/messages.ts'
-import { asPeerError, PeerError, statusOf } from '../protocol/peer-error.ts'
+import { asPeerError, excerpt, PeerError, statusOf } from '../protocol/peer-error.ts'
 import { roleOf } from '../state/peerings.ts'
 import { Exporter, type ExporterPorts } from './exporter.ts'
 import { Importer, type ImporterPorts } from './importer.ts'
@@ -94,7 +94,16 @@ export class Session implements Stream {
   }
 
   get problems(): readonly string[] | undefined {
-    return this.#importer.isApplied ? [...this.#importer.problems, ...this.#exporter.problems] : undefined
+    if (!this.#importer.isApplied) return undefined
+    const ofImports = Array.from(
+      this.importProblems,
+      ([name, problem]) => `import of ${excerpt(name, 64)}: ${problem}`,
+    )
+    return [...ofImports, ...this.#exporter.problems]
+  }
+
+  get importProblems(): ReadonlyMap<string, string> {
+    return this.#importer.problems
   }
 
   get importedNames(): readonly string[] | undefined {

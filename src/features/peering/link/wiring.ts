@@ -12,6 +12,7 @@ import { measurePeerings } from './gauges.ts'
 import { Hub, type ServedNamespace } from './hub.ts'
 import type { Link } from './link.ts'
 import { Links } from './links.ts'
+import { commonAgentsOf } from './pairs.ts'
 import { importQuota } from './quota.ts'
 import type { SessionPorts } from './session.ts'
 import { PeeringStore } from './store.ts'
@@ -50,6 +51,7 @@ export function openLinks(
     clock,
     quota: importQuota(registry, namespaces),
     domains: domains.toSorted((a, b) => b.length - a.length),
+    commonAgentsOf: (peering) => commonAgentsOf(namespaces, registry.state, peering),
     exportsOf: (peer) => peerings.exportsOf(peer),
     serverAddresses: () => hub.addresses(),
   }

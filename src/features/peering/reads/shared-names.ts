@@ -11,6 +11,12 @@ export const sharedNames: SharedNames = {
     state.table(peeringTable).select('shared names', (rows) => {
       return new Map(rows.all().flatMap((peering) => peering.sharedNames.map((name) => [name, peering.name])))
     }),
+  listed: (state) =>
+    state
+      .table(peeringTable)
+      .rows()
+      .all()
+      .flatMap(({ listedNames }) => listedNames ?? []),
   instances: (state, peer, service) => importedInstances(state, peer, service, asShared),
 }
 
@@ -19,6 +25,8 @@ export const sharedNames: SharedNames = {
  * peer's instances. A query that waits for a local name would not notice that it has become shared either.
  */
 export function reportSharing({ before, after, index }: RecordChange<Peering>, state: StateWriter): void {
-  const changed = new Set(before?.sharedNames).symmetricDifference(new Set(after?.sharedNames))
+  const changedIn = (list: 'sharedNames' | 'listedNames'): ReadonlySet<string> =>
+    new Set(before?.[list]).symmetricDifference(new Set(after?.[list]))
+  const changed = changedIn('sharedNames').union(changedIn('listedNames'))
   for (const name of changed) state.sharingChanged(name, index)
 }

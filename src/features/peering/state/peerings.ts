@@ -1,6 +1,6 @@
 /** The peerings of one namespace, with their secrets. Pure. */
 import { gates } from '../../../base/format-level.ts'
-import { field, internal, record, stamps } from '../../../records/record.ts'
+import { field, internal, optional, record, stamps } from '../../../records/record.ts'
 import { choice, count, flag, labels, text, texts, type TypeOf } from '../../../records/types.ts'
 import type { Command } from '../../../state/commands/command.ts'
 import { table, type CommandDeclaration, type Table, type Unstamped } from '../../../state/schema/table.ts'
@@ -42,6 +42,8 @@ const peering = record({
   datacenter: field('Datacenter', text),
   /** Case-folded. */
   sharedNames: field('SharedNames', texts),
+  /** Those of `sharedNames` that also appear in the lists of services and checks. */
+  listedNames: optional(field('ListedNames', texts)),
   exports: field('Exports', texts),
   /**
    * True until a new peering has its first list of services, and again from its termination. Rows under its name are
@@ -98,7 +100,7 @@ const newPeering = {
   isDown: false,
   emptyNames: [],
   ...withoutRole,
-} as const satisfies Required<PeeringPatch>
+} as const satisfies Required<Omit<PeeringPatch, 'listedNames'>>
 
 /** In PEM. */
 export interface Identity {
@@ -161,17 +163,26 @@ declare module '../../../state/commands/command.ts' {
   }
 }
 
+/** A listing ends with its share, also if the writer is of release 0.10.0, and knows nothing of listings. */
+function listingOnlyShared(each: Unstamped<Peering>): Unstamped<Peering> {
+  if (!each.listedNames) return each
+  const { listedNames: given, ...rest } = each
+  const listedNames = [...new Set(given).intersection(new Set(each.sharedNames))]
+  return { ...rest, ...(listedNames.length > 0 && { listedNames }) }
+}
+
 const changePeering: CommandDeclaration<ChangePeering> = {
   type: 'change-peering',
   number: 200,
   level: gates.peering,
+  levelFor: ({ patch }) => (patch?.listedNames ? gates.listedNames : gates.peering),
   growth({ verb, name, id, patch }, state) {
     if (verb === 'delete') return 0
     const rows = state.rows(peeringTable)
     return rows.growth([{ id, name, ...newPeering, ...rows.get(name), ...patch }], [])
   },
   // A full registry must still record that a link has failed, and keep the secret that a token was spent for.
-  mayUseReserve: ({ patch }) => !patch?.sharedNames && !patch?.exports?.length,
+  mayUseReserve: ({ patch }) => !patch?.sharedNames && !patch?.listedNames?.length && !patch?.exports?.length,
   apply({ verb, name, id, patch, expected = {} }, state, index) {
     const rows = state.rows(peeringTable)
     const before = rows.get(name)
@@ -184,21 +195,21 @@ const changePeering: CommandDeclaration<ChangePeering> = {
     )
     if (!isIntended || !isAsExpected || takesName) return { done: false }
     if (verb === 'delete') rows.delete(name, index)
-    else rows.put({ id, name, ...newPeering, ...before, ...patch }, index)
+    else rows.put(listingOnlyShared({ id, name, ...newPeering, ...before, ...patch }), index)
     return { done: true }
   },
 }
 
 /** With its secrets, a backup that is restored in staging would take over the link of production. */
-function disconnected(saved: Peering, takenNames: ReadonlySet<string>, nowMs: number): Peering {
+function disconnected(saved: Peering, takenNames: ReadonlySet<string>, nowMs: number): Unstamped<Peering> {
   const isTerminated = saved.state === 'TERMINATED'
-  return {
+  return listingOnlyShared({
     ...saved,
     ...withoutRole,
     peerId: saved.peerId,
     sharedNames: saved.sharedNames.filter((name) => !takenNames.has(name)),
     ...(!isTerminated && { state: 'FAILING', stateSinceMs: nowMs, downSinceMs: nowMs, isDown: true }),
-  }
+  })
 }
 
 const exportsEntry = [
@@ -220,6 +231,7 @@ export const peeringTable: Table<Peering, never, 'shared'> = table<Peering, neve
   command: [changePeering],
   snapshotKind: 200,
   level: gates.peering,
+  dispensable: { listedNames: gates.listedNames },
   consul: 'none',
   decodedAs: 'Peering',
   keepsNamespace: true,
@@ -233,7 +245,11 @@ export const peeringTable: Table<Peering, never, 'shared'> = table<Peering, neve
     const takenNames = new Set(present.flatMap(({ sharedNames }) => sharedNames))
     const returning = saved
       .filter(({ name }) => !existing.has(name))
-      .map((each) => ({ ...disconnected(each, takenNames, time * 1_000), modifyIndex: index }))
+      .map((each) => ({
+        ...disconnected(each, takenNames, time * 1_000),
+        createIndex: each.createIndex,
+        modifyIndex: index,
+      }))
     return [...present, ...returning]
   },
 })

@@ -1,5 +1,6 @@
 /** Peers and shared names on a client agent. It is the node `here`, and runs a local `web`. */
 import { expect, test } from 'vitest'
+import { gates } from '../../../../src/base/format-level.ts'
 import { pending, type Directory } from '../../../../src/dns/directory/directory.ts'
 import { encodeCache, restoreCache } from '../../../../src/features/cache/client/cache-file.ts'
 import { cachedDirectory } from '../../../../src/features/cache/client/directory.ts'
@@ -126,3 +127,36 @@ test('a flood of unknown names does not deny a shared name', async () => {
   expect(directory.instances('unknown').run().value).toEqual([])
   expect(await find('db')).toEqual(['10.9.0.4'])
 })
+
+test.each([
+  ['shared', []],
+  ['listed', ['web']],
+])(
+  'the lists of a host agree with a server about a %s name, also without servers',
+  async (_, listedNames) => {
+    const { host, server, peers, cutOff } = await world()
+    await server.registry.write({ type: 'raise-format-level', level: gates.listedNames })
+    const targets = [
+      'catalog/services?',
+      'health/state/any?',
+      'health/checks/web?',
+      'health/state/any?local&',
+    ]
+    const atHost = async () => {
+      const texts: string[] = []
+      for (const target of targets) texts.push((await host.get(`/v1/${target}stale`)).text)
+      return texts
+    }
+    await atHost()
+    await peers.update('east', { listedNames })
+    await host.pass()
+    const expected = await Promise.all(
+      targets.map(async (each) => (await ask(server.api, `GET /v1/${each}`)).text),
+    )
+    const isListed = listedNames.length > 0
+    expect(expected.map((text) => text.includes('"web"'))).toEqual([isListed, isListed, isListed, true])
+    expect([await atHost(), host.forwarded]).toEqual([expected, []])
+    await cutOff()
+    expect(await atHost()).toEqual(expected)
+  },
+)

@@ -73,13 +73,11 @@ test('health never chooses the environment, nor does the state of the link', asy
   expect(await ids()).toEqual(['local'])
 })
 
-test('lists, checks and prepared queries stay local', async () => {
+test('the mesh and prepared queries stay local', async () => {
   const { api, peers, get, share } = await world()
   await peers.put(imported('db', 1))
   await share('web', 'db')
   await ask(api, 'POST /v1/query', { body: { Name: 'q', Service: { Service: 'web' } } })
-  expect((await get('catalog/services')).json).toEqual({ web: [] })
-  expect((await get('health/checks/web')).json).toEqual([])
   expect((await get('health/connect/web')).json).toEqual([])
   expect((await get('query/q/execute')).json).toMatchObject({ Nodes: [{ Service: { ID: 'local' } }] })
 })

@@ -9,7 +9,7 @@ import { apiRequest } from '../../../../ports/request.ts'
 import type { ClassifiedRequest } from '../../../../ports/route.ts'
 import type { CheckRecord, NodeRecord, ServiceData, ServiceInstance } from '../../../../state/records.ts'
 import { foldCase } from '../../../../state/topics.ts'
-import { nameOf } from '../../protocol.ts'
+import { localChecks, nameOf } from '../../protocol.ts'
 import type { Cache, EntryRef } from '../cache.ts'
 import type { Content, Entry } from '../entry.ts'
 import type { View } from '../view.ts'
@@ -171,8 +171,10 @@ export class OwnNode {
   }
 
   #rowsOf({ kind, subject, content, isShared }: Entry, view: View, own: Own): readonly unknown[] {
-    const { rows } = content as Content
+    const { rows, marks } = content as Content
     const name = nameOf(subject)
+    const sharedNames = new Set(marks.sharedNames)
+    const isLocal = (service: string): boolean => !sharedNames.has(foldCase(service))
     const isOwn = name === foldCase(own.host.record.name)
     const checks = (isListed: (check: CheckRecord) => boolean): readonly unknown[] =>
       withOwnChecks(rows as readonly CheckRecord[], own, isListed)
@@ -180,17 +182,22 @@ export class OwnNode {
       case 'service':
         return isShared ? rows : withOwnInstances(rows as readonly ServiceInstance[], own, name)
       case 'service-checks':
-        return checks(({ serviceName }) => foldCase(serviceName) === name)
+        return isShared ? rows : checks(({ serviceName }) => foldCase(serviceName) === name)
       case 'node-checks':
         return isOwn ? checks(() => true) : rows
       case 'checks':
-        return checks(({ status }) => name === 'any' || status === name)
+        return checks(
+          ({ status, serviceName }) => ['any', localChecks, status].includes(name) && isLocal(serviceName),
+        )
       case 'node':
         return isOwn ? withOwnNode(rows as readonly NodeRecord[], own, true) : rows
       case 'nodes':
         return withOwnNode(rows as readonly NodeRecord[], own, false)
       case 'services':
-        return withOwnTags(rows as readonly string[], own, (service) => this.#changedInstances(view, service))
+        return withOwnTags(rows as readonly string[], own, {
+          isLocal,
+          changedInstances: (service) => this.#changedInstances(view, service),
+        })
       case 'reply':
         return content?.marks.frame?.before === '['
           ? this.#textsOf(rows, this.#parts.classify(apiRequest('GET', name)), own)

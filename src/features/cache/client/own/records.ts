@@ -3,7 +3,13 @@ import { compareText } from '../../../../base/order.ts'
 import { isMaintenanceId } from '../../../../base/rules/check-ids.ts'
 import { worstStatus } from '../../../../base/rules/traffic.ts'
 import type { Instance } from '../../../../state/catalog/host.ts'
-import type { CheckRecord, NodeRecord, ServiceInstance, ServiceRecord } from '../../../../state/records.ts'
+import type {
+  CheckRecord,
+  ListedCheck,
+  NodeRecord,
+  ServiceInstance,
+  ServiceRecord,
+} from '../../../../state/records.ts'
 import { foldCase } from '../../../../state/topics.ts'
 import { keepsTags, withKeptFields, type KeptField, type KeptFields } from './kept-fields.ts'
 import { withOwnRows, type Own, type RowKey, type RowForm } from './rows.ts'
@@ -79,8 +85,9 @@ export function withOwnInstances(
   )
 }
 
-const checkForm: RowForm<CheckRecord> = {
-  placeOf: (check) => check,
+const checkForm: RowForm<ListedCheck> = {
+  // The node of an imported check may have the name of ours.
+  placeOf: (check) => (check.peer ? { ...check, node: '' } : check),
   isDrained: ({ id }) => isMaintenanceId(id),
 }
 
@@ -126,14 +133,18 @@ export function withOwnNode(rows: readonly NodeRow[], own: Own, hasServices: boo
   ])
 }
 
-/**
- * The list of services does not show which node has a name or a tag. `changedInstances` returns the instances of a name on all nodes, if
- * they are known and differ from the catalog's.
- */
+interface KnownServices {
+  /** False for a shared name, whose local instances are hidden. */
+  isLocal(name: string): boolean
+  /** The instances of a name on all nodes, if they are known and differ from the catalog's. */
+  changedInstances(name: string): readonly ServiceInstance[] | undefined
+}
+
+/** The list of services does not show which node has a name or a tag. */
 export function withOwnTags(
   rows: readonly string[],
   own: Own,
-  changedInstances: (name: string) => readonly ServiceInstance[] | undefined,
+  { isLocal, changedInstances }: KnownServices,
 ): readonly string[] {
   const listed = new Map(rows.map((row) => JSON.parse(row) as [string, readonly string[]]))
   const tags = new Map<string, Set<string>>()
@@ -145,6 +156,7 @@ export function withOwnTags(
     for (const { service } of instances ?? []) add(service)
   }
   for (const service of own.seesNode ? own.host.shown.services : []) {
+    if (!isLocal(service.name)) continue
     if (keepsTags(own.kept, service.id) && tags.has(service.name)) continue
     if (!own.isRefused(service.id) && (listed.has(service.name) || own.seesService(service.name)))
       add(service)
