@@ -236,7 +236,7 @@ function dnsReader({ site, namespace, service, naming }: Subject, host: Host): R
     plain: `${service}.service${inNamespace}.consul`,
     peer: `${service}.service${inNamespace}.${peerName}.peer.consul`,
     local: `${service}.query${inNamespace}.consul`,
-  }[naming]
+  }[naming === 'list' ? 'plain' : naming]
   const client = new DnsClient(site.address(host))
   return {
     name: `DNS ${name} at ${host}`,
