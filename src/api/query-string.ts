@@ -78,7 +78,7 @@ function split(raw: string): string[] {
   return parts
 }
 
-/** A note in Latin-1, or cut within a character, must not fail a heartbeat or a drain. */
+/** A note such as `95% full` must not fail a heartbeat or a drain. */
 const comments = new Set(['note', 'reason'])
 
 /** Invalid bytes become U+FFFD, and a stray percent sign stays. */
@@ -90,6 +90,8 @@ function decode(text: string): string {
   try {
     return decodeURIComponent(spaced)
   } catch {
+    // As in Go, only the form of an escape matters. Clients in other charsets add parameters that nobody reads.
+    if (!/%(?![\da-f]{2})/i.test(text)) return decodeLeniently(text)
     throw failure('api.failed', {
       reason: `invalid URL escape in the query: ${text}; use percent-encoding of UTF-8`,
     })

@@ -44,6 +44,13 @@ export const limitSettings = {
     example: '1048576',
     debug: 'TxnMaxReqLen',
   }),
+  requestBodyBytesMax: setting('limits.http_max_request_body_size', {
+    kind: 'number',
+    default: size.max,
+    help: 'Largest body of an HTTP request, in bytes, up to 4 MiB; keys, transactions and snapshots have their own limits',
+    example: '524288',
+    convert: bodyBytes,
+  }),
   /** How many versions of keys the leader lets the cluster keep. */
   versions: {
     perKey: setting('limits.kv_versions', {
@@ -168,4 +175,11 @@ function quota(bytes: number, { problems }: Resolver, key: string): number | und
       `${key} cannot be ${bytes}. Must be at least ${mebibyte} bytes, 0 for the default, or -1 for no quota`,
     )
   return bytes === 0 ? undefined : unlimited(bytes)
+}
+
+/** Consul has no maximum, and its files must start. */
+function bodyBytes(bytes: number, { warnings }: Resolver, key: string): number {
+  if (bytes > 0 && bytes <= size.max) return bytes
+  warnings.push(`${key} = ${bytes} counts as ${size.max}; use a size from 1 to ${size.max}`)
+  return size.max
 }

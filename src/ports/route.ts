@@ -62,6 +62,8 @@ export interface RouteFacts {
   readonly isReopened?: boolean
   /** The request or the reply contains a file of any length, which is passed on while it arrives. */
   readonly isFile?: boolean
+  /** The handler limits the body by a setting of its own, so `limits.http_max_request_body_size` does not apply. */
+  readonly hasOwnBodyLimit?: boolean
   /** Fails immediately if there is no server or no leader, instead of waiting for one. */
   readonly failsFast?: boolean
   /** Clients take status 403 as proof that the agent is running, so they get it even if their permissions are unknown. */

@@ -156,6 +156,7 @@ describe('defaults', () => {
         limits: {
           kvValueBytesMax: 524_288,
           transactionBytesMax: 524_288,
+          requestBodyBytesMax: 4_194_304,
           versions: { perKey: 20, bytes: 8_388_608 },
           httpConnectionsPerClient: 200,
           isHttpConnectionLimitGiven: false,

@@ -74,3 +74,15 @@ test('a service in the data directory of Consul keeps its named ports', () => {
     ports: [{ name: 'admin' }, { name: 'http' }],
   })
 })
+
+test.each([
+  [524_288, 524_288, false],
+  [4_194_304, 4_194_304, false],
+  [10_485_760, 4_194_304, true],
+  [0, 4_194_304, true],
+  [-1, 4_194_304, true],
+])('http_max_request_body_size = %i allows %i bytes', (given, bytes, warns) => {
+  const { config, warnings } = loadText(`limits { http_max_request_body_size = ${given} }`)
+  expect(config?.limits.requestBodyBytesMax).toBe(bytes)
+  expect(warnings.join().includes('http_max_request_body_size')).toBe(warns)
+})

@@ -27,6 +27,7 @@ export type ListenerSettings = ListenAddress & ConnectionSettings
 export interface ConnectionSettings {
   /** Larger bodies are rejected with status 413. */
   readonly bodyBytesMax?: number
+  readonly ordinaryBodyBytesMax?: number
   readonly rules?: HttpRules
   /** Shared by all listeners that a limit applies to. */
   readonly clients?: ClientConnections
@@ -98,12 +99,12 @@ class HttpListener implements Listener {
 
   constructor(parts: ListenerParts, settings: ConnectionSettings, clients: ClientConnections | undefined) {
     const { rules = defaultRules, timeLimits = defaultTimeLimits } = settings
-    const { bodyBytesMax = defaultBodyBytesMax } = settings
+    const { bodyBytesMax = defaultBodyBytesMax, ordinaryBodyBytesMax } = settings
     this.#parts = parts
     const { tls, handOver, offersHttp2 } = settings
     const { stalledMs } = timeLimits
     const isFile = 'file' in settings
-    const responder = new Responder(parts, { rules, stalledMs, isFile, bodyBytesMax })
+    const responder = new Responder(parts, { rules, stalledMs, isFile, bodyBytesMax, ordinaryBodyBytesMax })
     this.#responder = responder
     this.#connections = new Connections(tls ? undefined : clients)
     this.#rules = rules
@@ -202,8 +203,8 @@ class HttpListener implements Listener {
   }
 
   /** Returns whether the request lacked only percent-encoding, and is now being handled. */
-  #parseEscaped({ code, rawPacket }: ClientError, socket: Socket): boolean {
-    const request = code === 'HPE_INVALID_URL' && rawPacket && escapedRequest(rawPacket, socket)
+  #parseEscaped({ code, rawPacket, bytesParsed }: ClientError, socket: Socket): boolean {
+    const request = code === 'HPE_INVALID_URL' && rawPacket && escapedRequest(rawPacket, bytesParsed)
     if (!request || !socket.writable) return false
     const standIn = new StandInSocket(socket, request) as Duplex as Socket
     this.#attachParser.call(this.#server, standIn)
@@ -214,8 +215,11 @@ class HttpListener implements Listener {
   /** Complete requests are answered first. Otherwise the client would mistake the error for one of those responses. */
   #refuse(error: Error, socket: Socket): void {
     const inFlight = this.#connections.requestsOn(socket)
-    if (inFlight && (inFlight.hasStandIn ||= this.#parseEscaped(error, socket))) return
     const answer = inFlight?.lastAnswer
+    // The stand-in would not wait for an earlier response.
+    const isIdle = inFlight && !inFlight.isMalformed && (answer?.writableFinished ?? true)
+    if (isIdle) inFlight.hasStandIn ||= this.#parseEscaped(error, socket)
+    if (inFlight?.hasStandIn) return
     const refuse = (): void => {
       if (!socket.writable) return void socket.destroy()
       const [status, text] = refusalOfMalformed(error, this.#rules)
@@ -230,7 +234,11 @@ class HttpListener implements Listener {
   }
 }
 
-type ClientError = NodeJS.ErrnoException & { readonly reason?: string; readonly rawPacket?: Buffer }
+type ClientError = NodeJS.ErrnoException & {
+  readonly reason?: string
+  readonly rawPacket?: Buffer
+  readonly bytesParsed?: number
+}
 
 function refusalOfMalformed(
   error: ClientError,

@@ -35,7 +35,10 @@ export async function startListeners(parts: Parts, config: Settings, shutdown: S
   const { handler, routes, audit, log, clients } = parts
   const { clientHosts, httpsHosts, ports, http, limits } = config
   const ui = config.ui ? await loadUiFiles({ path: http.uiPath, folder: http.uiFolder, log }) : undefined
-  const bodyBytesMax = Math.max(limits.kvValueBytesMax, defaultBodyBytesMax)
+  const bodyLimits = {
+    bodyBytesMax: Math.max(limits.kvValueBytesMax, defaultBodyBytesMax),
+    ordinaryBodyBytesMax: limits.requestBodyBytesMax,
+  }
   const tls = { source: parts.tls, handshakeMs: limits.httpsHandshakeMs, log: log.child({ area: 'tls' }) }
   const rules = { ...http, defaultPolicy: config.acl.defaultPolicy }
   // Threads count and hand over connections with one request at a time.
@@ -49,7 +52,7 @@ export async function startListeners(parts: Parts, config: Settings, shutdown: S
   const threadSettings = {
     count: http.threads,
     ui,
-    listener: { bodyBytesMax, rules },
+    listener: { ...bodyLimits, rules },
     handshakeMs: tls.handshakeMs,
   }
   const threads = config.server ? await startThreads(parts, threadSettings, shutdown) : undefined
@@ -61,7 +64,7 @@ export async function startListeners(parts: Parts, config: Settings, shutdown: S
     // Node.js can only move TCP sockets to another thread.
     const handOver =
       threads && 'host' in place ? (socket: Socket) => threads.handOver(socket, 'tls' in place) : undefined
-    const settings = { ...place, bodyBytesMax, rules, clients, handOver }
+    const settings = { ...place, ...bodyLimits, rules, clients, handOver }
     listeners.push(await startListener({ handler, routes, audit, ...(ui && { ui }) }, settings))
   }
   // These stay on the main thread. A thread's cache cannot tell listeners apart, and would give prod's answer to dev.
@@ -72,7 +75,7 @@ export async function startListeners(parts: Parts, config: Settings, shutdown: S
     const settings = {
       host,
       port,
-      bodyBytesMax,
+      ...bodyLimits,
       rules,
       clients,
       ...(protocol === 'https' && { tls, offersHttp2 }),

@@ -4,6 +4,7 @@ import { Body } from '../../base/body.ts'
 import { smallBodyBytesMax } from '../../base/system/held-requests.ts'
 import { MemoryPool } from '../../base/system/memory.ts'
 import { RepeatableBody, keptBytesMax } from '../../ports/repeatable-body.ts'
+import type { RouteFacts } from '../../ports/route.ts'
 import { errorReply } from '../replies.ts'
 import type { Exchange } from './exchange.ts'
 
@@ -11,6 +12,8 @@ const noBody = Buffer.alloc(0)
 
 export interface BodyLimits {
   readonly bodyBytesMax: number
+  /** `limits.http_max_request_body_size`, for routes without a limit of their own. */
+  readonly ordinaryBodyBytesMax?: number | undefined
 }
 
 /** Reads the request bodies of one listener. */
@@ -25,10 +28,12 @@ export class BodyReader {
   /**
    * Returns an error if the body is too large. The rest is read and discarded, so that the client receives the reason.
    */
-  read(exchange: Exchange): Promise<Buffer | ApiReply> | Buffer {
+  read(exchange: Exchange, { hasOwnBodyLimit }: RouteFacts): Promise<Buffer | ApiReply> | Buffer {
     if (!exchange.hasBody) return noBody
     const { body: incoming, headers } = exchange
-    const { bodyBytesMax } = this.#limits
+    const { bodyBytesMax: largest, ordinaryBodyBytesMax = largest } = this.#limits
+    const isLowered = !hasOwnBodyLimit && ordinaryBodyBytesMax < largest
+    const bodyBytesMax = isLowered ? ordinaryBodyBytesMax : largest
     const arrived = exchange.watchBody()
     return new Promise((resolve) => {
       const body = new Body(bodyBytesMax, this.#arriving)
@@ -40,20 +45,22 @@ export class BodyReader {
       const take = (chunk: Buffer): void => {
         const refusal = body.add(chunk)
           ? this.#arriving.refusal(0, body.bytes <= (exchange.extraBytes || smallBodyBytesMax))
-          : tooLarge(bodyBytesMax)
+          : tooLarge(bodyBytesMax, isLowered)
         if (refusal) refuse(refusal)
       }
       const end = (): void => (exchange.isBodyComplete ? resolve(body.join()) : body.drop())
       incoming.on('data', take).on('end', end).on('end', arrived)
       // Also for an interrupted body, which makes the request invalid and needs no response.
       incoming.on('close', () => body.drop())
-      if (Number(headers['content-length']) > bodyBytesMax) refuse(tooLarge(bodyBytesMax))
+      if (Number(headers['content-length']) > bodyBytesMax) refuse(tooLarge(bodyBytesMax, isLowered))
     })
   }
 }
 
-const tooLarge = (bytesMax: number): RegistryError =>
-  failure('api.too-large', { reason: `Request body too large, max size: ${bytesMax} bytes.` })
+function tooLarge(bytesMax: number, isLowered: boolean): RegistryError {
+  const remedy = isLowered ? ' Raise limits.http_max_request_body_size to allow more.' : ''
+  return failure('api.too-large', { reason: `Request body too large, max size: ${bytesMax} bytes.${remedy}` })
+}
 
 /** Limits the time without progress, not the total time, which would interrupt long files. */
 export function incomingFile(exchange: Exchange): BodyStream {

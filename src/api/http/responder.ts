@@ -190,7 +190,7 @@ export class Responder {
   }
 
   async #handleBody(asked: RequestContext, route: RouteFacts): Promise<ApiReply> {
-    const body = await this.#bodies.read(asked.exchange)
+    const body = await this.#bodies.read(asked.exchange, route)
     if (!Buffer.isBuffer(body)) return body
     const noRoom = asked.exchange.headers['content-length']
       ? undefined

@@ -9,11 +9,12 @@ const requestLine = /^[A-Z]+ [!-~\x80-\xff]+ HTTP\/1\.[01]\r\n/
 const contentLength = /\r\ncontent-length:[ \t]*(\d+)/i
 
 /**
- * Undefined unless the packet is all that the connection has sent, and exactly one request. Otherwise it could
- * be the middle of a body, repeat a request that has run, or lack bytes that only the failed parser would get.
+ * Undefined unless the packet is exactly one request, and the parser has failed at its first unescaped byte.
+ * Otherwise it could be the middle of a body, repeat a request that has run, or lack bytes that only the failed
+ * parser would get.
  */
-export function escapedRequest(packet: Buffer, socket: Socket): Buffer | undefined {
-  if (socket.bytesRead !== packet.length) return undefined
+export function escapedRequest(packet: Buffer, failedAt: number | undefined): Buffer | undefined {
+  if (packet.findIndex((byte) => byte >= 0x80) !== failedAt) return undefined
   const headEnd = packet.indexOf('\r\n\r\n')
   if (headEnd < 0) return undefined
   const head = packet.toString('latin1', 0, headEnd + 4)

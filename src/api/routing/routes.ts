@@ -56,12 +56,13 @@ export const registryRoutes: readonly Route<RegistryContext>[] = [
     get('/v1/kv/', kv.readKv, { consumes: { kind: 'key' }, isLeasable: true }),
     get('/v1/kv-changes/', listChanges, { exposes: ['/v1/kv/*'] }),
     ...stamped(replayKeyWrite, [
-      put('/v1/kv/', kv.writeKv, { permission: keyWrite, mayExpire: true }),
+      put('/v1/kv/', kv.writeKv, { permission: keyWrite, mayExpire: true, hasOwnBodyLimit: true }),
       del('/v1/kv/', kv.deleteKv, { isAllWithoutName: true }),
     ]),
     ...stamped(txn.replayTransaction, [
       put('/v1/txn', txn.runTransaction, {
         answeredBy: leaderIfChanging,
+        hasOwnBodyLimit: true,
         namespaceIn: ['KV', 'Node.Node', 'Service.Service', 'Check.Check', 'Session.Session'],
         scope: 'cluster',
         changesCatalog: txn.changesCatalog,

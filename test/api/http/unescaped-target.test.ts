@@ -75,12 +75,40 @@ describe.each([false, true])('TLS: %s', (hasTls) => {
     expect(audited).toEqual([`${caller} ${status}`])
   })
 
-  test('a later request is refused', async () => {
-    const { socket } = await open(hasTls)
-    socket.write(http('GET /v1/kv/a'))
+  test.each([
+    ['a whole request', http('GET /v1/kv/a'), http('GET /v1/kv/b?é'), ['/v1/kv/a', '/v1/kv/b'], '200 200'],
+    [
+      'two requests',
+      http('GET /v1/kv/a'),
+      http('GET /v1/kv/b') + http('GET /é'),
+      ['/v1/kv/a', '/v1/kv/b'],
+      '200 200 400',
+    ],
+    ['the rest of a head', `${http('GET /v1/kv/a')}GET /v1/kv/b`, http('?é'), ['/v1/kv/a'], '200 400'],
+    [
+      'what only looks like a request',
+      `${http('GET /v1/kv/a')}GET `,
+      http('DELETE /v1/kv/é'),
+      ['/v1/kv/a'],
+      '200 400',
+    ],
+  ])('a later packet with %s', async (_, first, later, paths, statuses) => {
+    const { socket, handled } = await open(hasTls)
+    socket.write(first)
     await once(socket, 'readable')
-    socket.write(http('GET /v1/kv/a?é'))
-    expect(await readAll(socket)).toMatch(/200 OK[^]*400 Bad Request[^]*percent-encoding/)
+    socket.write(later)
+    expect((await readAll(socket)).match(/(?<=HTTP\/1.1 )\d+/g)?.join(' ')).toBe(statuses)
+    expect(handled.map(({ path }) => path)).toEqual(paths)
+  })
+
+  test('such a request does not overtake a waiting one', async () => {
+    const { listener, socket, handled } = await open(hasTls)
+    socket.write(http('GET /v1/kv/a?index=1'))
+    await eventually('it waits', () => handled.length === 1)
+    socket.end(http('GET /v1/kv/b?é'))
+    await readAll(socket)
+    await listener.stop()
+    expect(handled).toHaveLength(1)
   })
 
   test('a client that closes its sending side gets the response', async () => {
@@ -109,6 +137,9 @@ test.each([
   expect([query.first('note'), query.first('reason')]).toEqual([read, read])
 })
 
-test('bad bytes elsewhere are refused with the remedy', () => {
-  expect(() => new QueryString('tag=%E9')).toThrow('percent-encoding')
+test('elsewhere, bytes that are not UTF-8 are replaced too, but a malformed escape is refused', () => {
+  const query = new QueryString('tag=%E9+a&%ff=1')
+  expect([query.first('tag'), query.first('\u{FFFD}')]).toEqual(['\u{FFFD} a', '1'])
+  for (const raw of ['tag=95%', 'tag=%ff%f', '%zz'])
+    expect(() => new QueryString(raw)).toThrow('percent-encoding')
 })

@@ -20,7 +20,10 @@ export interface ThreadSettings {
   readonly ui: UiFiles | undefined
   /** The total number of HTTP threads, which share the memory budget. */
   readonly threads: number
-  readonly listener: Pick<ConnectionSettings, 'bodyBytesMax' | 'rules' | 'timeLimits'>
+  readonly listener: Pick<
+    ConnectionSettings,
+    'bodyBytesMax' | 'ordinaryBodyBytesMax' | 'rules' | 'timeLimits'
+  >
   readonly handshakeMs: number
   readonly isAudited: boolean
   readonly hasLeases: boolean
