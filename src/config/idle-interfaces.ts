@@ -18,13 +18,23 @@ export interface Filled extends Expansion {
 export function fillIn(template: string, host: Host, use: AddressUse = 'list'): Filled {
   let best = attempt(template, host, host.addresses)
   const hadGaps = !isComplete(best, use)
-  for (const idle of hadGaps ? idleCandidates(template, host, use) : []) {
-    const wider = attempt(template, host, [...host.addresses, ...idle])
+  const candidates = hadGaps ? idleCandidates(template, host, use) : []
+  const widen = (addresses: readonly HostAddress[]): void => {
+    const wider = attempt(template, host, addresses)
     if (!(wider instanceof Error)) best = best instanceof Error ? wider : fillGaps(best, wider)
   }
+  for (const idle of candidates) widen([...host.addresses, ...idle])
+  for (const idle of [[], ...candidates])
+    if (!isComplete(best, use)) widen([...host.addresses, ...idle].map(withoutLabel))
   if (best instanceof Error) throw best
   return { text: textOf(best), emptyParts: best.flatMap(({ emptyParts }) => emptyParts), hadGaps }
 }
+
+/** Node.js lists an address with the label `eth0:1` under that name. In Go, it belongs to `eth0`. */
+const withoutLabel = (address: HostAddress): HostAddress => ({
+  ...address,
+  on: address.on.split(':')[0] as string,
+})
 
 /** A valid template can fail too, if it takes an index of a list that is too short. */
 type Attempt = readonly Expansion[] | Error

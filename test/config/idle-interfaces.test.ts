@@ -7,6 +7,7 @@ import { schema } from '../../src/features/features.ts'
 const interfaces = {
   lo: { on: 'lo', ip: '127.0.0.1', bits: 8 },
   eth0: { on: 'eth0', ip: '10.0.0.4', bits: 24 },
+  'eth0:1': { on: 'eth0:1', ip: '10.7.0.9', bits: 16 },
   eth1: { on: 'eth1', ip: '10.9.0.4', bits: 8 },
   public: { on: 'ens3', ip: '8.8.4.4', bits: 24 },
   docker0: { on: 'docker0', ip: '172.17.0.1', bits: 16 },
@@ -29,6 +30,8 @@ const load = (names: string, settings: object) =>
   loadConfig(['-data-dir=/data', `-hcl=${JSON.stringify(settings)}`], hostWith(names), schema)
 
 const docker = '{{ GetInterfaceIP "docker0" }}'
+const ofEth0 = 'GetAllInterfaces | include "name" "^eth0$"'
+const labelled = `{{ ${ofEth0} | include "network" "10.7.0.0/16" | attr "address" }}`
 const byNetwork = '{{ GetAllInterfaces | include "network" "172.16.0.0/12" | attr "address" }}'
 
 describe('client_addr', () => {
@@ -52,6 +55,12 @@ describe('client_addr', () => {
     ['public (docker0)', '127.0.0.1 {{ GetPrivateIP }}', '127.0.0.1 172.17.0.1'],
     ['(eth0) (docker0)', '{{ GetPrivateIP }}', '10.0.0.4'],
     ['(docker0)', byNetwork, '172.17.0.1'],
+    // An address with a label also belongs to its interface.
+    ['eth0 eth0:1', labelled, '10.7.0.9'],
+    ['(eth0) (eth0:1)', labelled, '10.7.0.9'],
+    ['eth0:1', '::1 {{ GetInterfaceIP "eth0" }}', '::1 10.7.0.9'],
+    ['eth0 eth0:1', '{{ GetInterfaceIP "eth0:1" }}', '10.7.0.9'],
+    ['eth0 eth0:1', `{{ ${ofEth0} | join "address" " " }}`, '10.0.0.4'],
     // A part that selects something stays as it is, also beside one that does not.
     ['eth0 (docker0)', '{{ GetPrivateIPs }}', '10.0.0.4'],
     ['eth0 (eth1) (docker0)', `{{ GetPrivateIP }} ${docker}`, '10.0.0.4 172.17.0.1'],
