@@ -122,6 +122,7 @@ export async function openGossip(parts: GossipParts, shutdown: Shutdown): Promis
   leaveFailedServers({ pool: lan, link, datacenter: config.datacenter })
   const file = config.dataDir && join(config.dataDir, 'serf', 'datacenters')
   if (wan) datacenters.follow({ pool: wan, file, clock, log: log.child({ area: 'wan' }) })
+  datacenters.isOpening = false
   credentials.follow(knownAgents({ servers, datacenters }))
   credentials.onChange(() => announceAcceptedModes(pools, credentials.accepts))
   shutdown.push(requestCertificates(parts))

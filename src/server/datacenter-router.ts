@@ -4,6 +4,7 @@
  */
 import type { Clock } from '../base/clock.ts'
 import { failure } from '../base/failure.ts'
+import { pause } from '../base/pause.ts'
 import type { DatacenterDirectory } from '../agent/membership/datacenter-directory.ts'
 import { Attempts, LinkLost, mayStamp, type AgentLink, type Suspicion } from '../agent/link/index.ts'
 import { type ApiReply, hadNoEffect, isLagging, replyOf } from '../ports/request.ts'
@@ -43,6 +44,9 @@ interface Routing {
   firstSentAtMs?: number
 }
 
+const openingMsMax = 5_000
+const openingPollMs = 50
+
 export class DatacenterRouter {
   readonly #parts: RouterParts
   /** By datacenter, from its latest reply. */
@@ -64,8 +68,10 @@ export class DatacenterRouter {
   async send(datacenter: string, request: ClassifiedRequest): Promise<ApiReply> {
     const { datacenters, isCaughtUp } = this.#parts
     if (request.headers[routedHeader] !== undefined) return replyOf(failure('dc.unknown'))
+    if (datacenters.isOpening) await this.#untilOpen(request)
     const clusters = datacenters.clusters(datacenter)
-    if (!clusters) return replyOf(failure(isCaughtUp() ? 'dc.unknown' : 'dc.unreachable'))
+    const knowsAll = isCaughtUp() && !datacenters.isOpening
+    if (!clusters) return replyOf(failure(knowsAll ? 'dc.unknown' : 'dc.unreachable'))
     // The first attempt may have been sent on to that datacenter too, which left no receipt here.
     if (request.stamp?.isRetry) return replyOf(failure('raft.stamp-refused'))
     const routed = { ...request, headers: this.#headersFor(request), stamp: undefined }
@@ -81,6 +87,17 @@ export class DatacenterRouter {
       return attempts.conclude(reply)
     }
     return attempts.conclude(replyOf(failure('dc.unreachable')))
+  }
+
+  /**
+   * A server accepts requests before its gossip starts, and a single server has caught up by then. Agents
+   * reconnect at once, and would be told that their other datacenters do not exist.
+   */
+  async #untilOpen({ cancellation }: ClassifiedRequest): Promise<void> {
+    const { datacenters, clock } = this.#parts
+    const deadlineMs = clock.nowMs() + openingMsMax
+    while (datacenters.isOpening && !cancellation.cancelled && clock.nowMs() < deadlineMs)
+      await pause(clock, openingPollMs, cancellation)
   }
 
   /** True if none of its servers responded recently. Callers with a choice should try other datacenters first. */

@@ -161,7 +161,9 @@ export class ServerRegistry implements Registry {
   }
 
   missingDatacenters(): readonly string[] {
-    return this.#parts.network.datacenters.missing()
+    const { datacenters } = this.#parts.network
+    if (datacenters.isOpening) throw failure('raft.no-leader')
+    return datacenters.missing()
   }
 
   inDatacenter(name: string, request: ApiRequest): Promise<ApiReply> {

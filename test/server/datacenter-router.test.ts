@@ -29,6 +29,7 @@ let lastHeaders: ApiRequest['headers']
 let namesakes: string[]
 let noted: string[]
 let isCaughtUp: boolean
+let isOpening: boolean
 let clock: ManualClock
 let router: DatacenterRouter
 let handler: ReturnType<DatacenterRouter['around']>
@@ -68,6 +69,7 @@ beforeEach(() => {
   namesakes = []
   noted = []
   isCaughtUp = true
+  isOpening = false
   clock = new ManualClock()
   const servers = (...addresses: string[]) => addresses.map((address) => ({ address }))
   const link = fakeLink((address, headers) => {
@@ -76,8 +78,11 @@ beforeEach(() => {
   })
   router = new DatacenterRouter({
     datacenters: {
+      get isOpening() {
+        return isOpening
+      },
       clusters: (name: string) =>
-        name === 'dc2'
+        name === 'dc2' && !isOpening
           ? [
               { id: 'old', servers: servers('near', 'far') },
               { id: 'new', servers: servers(...namesakes) },
@@ -119,6 +124,13 @@ test('a server that has not caught up does not deny that a datacenter exists', a
   isCaughtUp = false
   expect(await ask('GET /a?dc2')).toBe('near')
   expect(await ask('GET /a?dc3')).toBe('Remote DC has no server currently reachable')
+})
+
+test('a starting server waits for its gossip, and never denies a datacenter before that', async () => {
+  isOpening = true
+  expect(await askPatiently('GET /a?dc2')).toBe('Remote DC has no server currently reachable')
+  clock.after(1_000, () => (isOpening = false))
+  expect(await askPatiently('GET /a?dc2')).toBe('near')
 })
 
 test('a request is routed between datacenters once', async () => {

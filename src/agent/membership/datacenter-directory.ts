@@ -19,6 +19,8 @@ interface DirectoryParts {
 export class DatacenterDirectory {
   /** The datacenter of this agent. */
   readonly here: string
+  /** Until gossip has started, or turns out to have no WAN pool, nothing is known about other datacenters. */
+  isOpening = true
   #pool: GossipPool | undefined
   #duplicates: DuplicateDatacenters | undefined
   #known: KnownDatacenters | undefined
