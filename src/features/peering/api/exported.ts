@@ -24,15 +24,18 @@ export async function listExported(context: ExportsContext, call: Call): Promise
   const { rights } = call
   const place = placeOf(registry.namespace, primaryDatacenter === registry.datacenter)
   const headers = await waitFor(context, call, changesOfExports(state, place))
-  const ofEntry = resolved(state, listedByEntry(state, place))
+  // Resolving `*` takes long with many services and peers, so it comes after the check of permissions.
+  const inEntry = listedByEntry(state, place)
   // Release 0.3.0 gave everyone the empty list.
-  if (ofEntry.length > 0) rights.require('mesh', 'read')
-  const ofPeerings = listedByPeerings(state).flatMap((listed) => resolved(state, listed))
-  const mayRead = ofPeerings.length > 0 && rights.allows('peering', 'read')
-  const shown = mayRead ? visibleAmong(ofPeerings, rights) : []
+  if (exportsAny(state, inEntry)) rights.require('mesh', 'read')
+  const ofEntry = resolved(state, inEntry)
+  const lists = listedByPeerings(state)
+  const isWithheld = exportsAny(state, lists.flat()) && !rights.allows('peering', 'read')
+  const ofPeerings = isWithheld ? [] : lists.flatMap((listed) => resolved(state, listed))
+  const shown = ofPeerings.length > 0 ? visibleAmong(ofPeerings, rights) : []
   return jsonReply(byService([...ofEntry, ...shown]), 200, {
     ...headers,
-    ...(shown.length < ofPeerings.length && rights.omissionHeader),
+    ...((isWithheld || shown.length < ofPeerings.length) && rights.omissionHeader),
     ...(place === 'secondary' && { [primaryDatacenterHeader]: primaryDatacenter }),
     ...(place === 'secondary' && isEntryInEffect(state, place) && { [ownEntryHeader]: 'true' }),
   })
@@ -58,13 +61,20 @@ function listedByPeerings(state: StateReader): readonly (readonly Export[])[] {
 
 const isWildcard = ({ service }: Export): boolean => service === '*'
 
+function registeredNames(state: StateReader): readonly string[] {
+  const { plain, inMesh } = state.serviceNames().run().value
+  return [...plain, ...inMesh].filter((name) => name !== 'consul')
+}
+
+function exportsAny(state: StateReader, listed: readonly Export[]): boolean {
+  return listed.length > 0 && (!listed.every(isWildcard) || registeredNames(state).length > 0)
+}
+
 /** `*` stands for the registered services, and for those that its list names. */
 function resolved(state: StateReader, listed: readonly Export[]): readonly Export[] {
   if (!listed.some(isWildcard)) return listed
-  const { plain, inMesh } = state.serviceNames().run().value
-  const registered = [...plain, ...inMesh].filter((name) => name !== 'consul')
   const named = listed.filter((each) => !isWildcard(each))
-  const all = [...new Set([...registered, ...named.map(({ service }) => service)])]
+  const all = [...new Set([...registeredNames(state), ...named.map(({ service }) => service)])]
   return [
     ...named,
     ...listed.filter(isWildcard).flatMap(({ peer }) => all.map((service) => ({ service, peer }))),
