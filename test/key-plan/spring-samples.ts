@@ -37,6 +37,7 @@ export const springSamples: readonly (readonly [file: string, text: string, keys
       },
     ],
     ['a.yml', 'b: |\n  ü\nc: >\n  x\n  y', { 'a/b': 'ü\n', 'a/c': 'x y' }],
+    ['a.yml', 'b: []\nc: [[], x]\n', { 'a/b': empty, 'a/c[0]': empty, 'a/c[1]': 'x' }],
     ['a.yml', 'b: |\n  x\n', { 'a/b': 'x\n' }],
     ['a.yml', 'b: "x\\n"', { 'a/b': 'x\n' }],
     [

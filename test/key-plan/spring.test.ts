@@ -32,7 +32,6 @@ const on = 'spring.config.activate.on'
 
 test.each([
   ['a.yml', 'b:\n  "[/admin/**]": 1', 'slash-in-name', 2],
-  ['a.yml', 'b:\n- []', 'empty-list', 2],
   ['a.yml', 'b: !!int 1', 'tag', 1],
   ['a.yml', 'b: [?c]', 'not-for-spring', 1],
   ['a.properties', '\\#b=1', 'bad-escape', 1],

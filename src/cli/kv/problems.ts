@@ -57,7 +57,8 @@ const sentences: Readonly<Record<ProblemCode, string | ((detail: string) => stri
   'missing-submodule':
     'this submodule of .gitmodules is not checked out, and -prune would delete its keys; run git submodule update --init --recursive, or leave it out with -exclude',
   'slash-in-name': `Spring would read the slashes in this name as dots; rename it, ${wholeFiles}`,
-  'empty-list': `keys cannot express an empty list; remove it, write "" for a list of scalars, ${wholeFiles}`,
+  'empty-list': (item) =>
+    `keys cannot express an empty list of objects, such as the list of ${item}; remove it, ${wholeFiles}`,
   condition:
     'keys can depend on one plain profile, but not on this condition; list the profiles that it means, or give each its own file',
   'legacy-profile': 'Spring Boot 3 rejects spring.profiles; write spring.config.activate.on-profile',

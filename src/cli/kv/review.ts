@@ -5,6 +5,7 @@ import { finish } from '../../key-plan/content.ts'
 import { actionOf, plan, type Edit, type Plan } from '../../key-plan/plan.ts'
 import type { Problem } from '../../key-plan/problem.ts'
 import { emptiedContexts } from '../../key-plan/spring/contexts.ts'
+import { emptiedObjectLists } from '../../key-plan/spring/empty-lists.ts'
 import { otherRanks } from '../../key-plan/spring/ranks.ts'
 import { checkSyntax } from '../../key-plan/syntax.ts'
 import { checkName } from '../commands/kv-transfer.ts'
@@ -20,6 +21,7 @@ import { listKeys, reasonOf } from './requests.ts'
 import { showEdits, showFlags, summaryOf } from './show-edits.ts'
 import { kindOf, readSource, rootsOf, sourceFlags } from './source.ts'
 import { misleadingExcludes } from './spring-excludes.ts'
+import { listed } from './write.ts'
 import { expectNamedNamespace, expectOwnNamespace, inNamespace } from '../namespaces.ts'
 
 const usualDeletesMax = 10
@@ -48,6 +50,8 @@ type Entries = ReadonlyMap<string, ConvertedEntry>
 export interface Reviewed extends Plan {
   /** With `-spring`, the contexts that lose their last visible key. */
   readonly emptied: readonly string[]
+  /** With `-spring`, the keys that are deleted. */
+  readonly removedProperties: readonly string[]
 }
 
 interface SourcePlan extends Reviewed {
@@ -98,6 +102,11 @@ export async function review(
     ],
   )
   for (const line of describeProblems(mistakes)) report.warn(line)
+  const emptyLists = edits.map(({ key }) => key).filter((key) => entries.get(key)?.spring?.isEmptyList)
+  if (emptyLists.length > 0)
+    report.warn(
+      `An empty list is written as empty text in ${listed(emptyLists)}. That suits a list of scalars, but Spring does not start if it expects a list of objects; then remove the property.`,
+    )
   if (flags.expect !== undefined && flags.expect !== id)
     throw refusal(
       `The plan is ${id}, not "${flags.expect}"; review it again with kv diff. Nothing was written.`,
@@ -140,7 +149,12 @@ async function makePlan(call: ReviewCall, source: string, prefix: string): Promi
     emptied: flags.spring
       ? emptiedContexts(converted.entries, deleted, remaining).map((name) => prefix + name)
       : [],
-    problems: [...planned.problems, ...(isDirectory ? missingSubmodules(source, deleted) : [])],
+    removedProperties: flags.spring ? deleted.map((name) => prefix + name) : [],
+    problems: [
+      ...planned.problems,
+      ...emptiedObjectLists(wanted),
+      ...(isDirectory ? missingSubmodules(source, deleted) : []),
+    ],
     mistakes: [
       ...converted.mistakes,
       ...otherRanks(wanted),

@@ -74,10 +74,11 @@ export async function checkHealth({ api, report }: KeyCall, { services }: Verifi
 export async function writeAndVerify(
   call: KeyCall<typeof writeFlags>,
   prefix: string,
-  { edits, emptied }: Reviewed,
+  reviewed: Reviewed,
   wanted: Verification,
 ): Promise<number> {
   const { api, report } = call
+  const { edits } = reviewed
   await checkVerifiable(api, edits)
   const start = await Promise.all(wanted.services.map((each) => baseline(api, each)))
   for (const each of start) warnOfShortGrace(call, each, wanted.graceMs)
@@ -86,7 +87,7 @@ export async function writeAndVerify(
   const grace = formatDurationMs(wanted.graceMs)
   try {
     const result = await watchHealth(call, start, wanted, stop)
-    if (result.kind === 'passed') return await confirm(call, change, emptied, wanted, stop)
+    if (result.kind === 'passed') return await confirm(call, change, reviewed, wanted, stop)
     const { service, min } = result.cause
     if (result.kind === 'unreadable')
       throw new Error(`The health of ${service} could not be read for ${grace}`)
@@ -138,7 +139,7 @@ async function rollBack({ api, report }: KeyCall, { edits, index }: Applied, und
 async function confirm(
   { api, report }: KeyCall,
   { edits, index }: Applied,
-  emptied: readonly string[],
+  { emptied, removedProperties }: Reviewed,
   wanted: Verification,
   stop: AbortSignal,
 ): Promise<number> {
@@ -176,7 +177,13 @@ async function confirm(
   if (receivers === 0)
     throw new Error(withGaps('No consumer is known to have received the change, so health proves nothing'))
   const received = withGaps(`${counted(receivers, 'consumer')} received the change`)
-  report.say(`Verified ${names} for ${formatDurationMs(wanted.durationMs)}. ${received}.`)
+  const duration = formatDurationMs(wanted.durationMs)
+  // The exit code stays 0, because pipelines remove unused properties all the time.
+  const verdict =
+    removedProperties.length > 0
+      ? `${names} stayed healthy for ${duration}, but the removal of ${listed(removedProperties)} is unverified: Spring Boot 3 keeps a removed property until a restart, so restart one instance and check it`
+      : `Verified ${names} for ${duration}`
+  report.say(`${verdict}. ${received}.`, { UnverifiedRemovals: removedProperties })
   return exit.done
 }
 

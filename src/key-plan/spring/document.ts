@@ -5,6 +5,8 @@ export interface SpringProperty {
   readonly name: string
   readonly text: string
   readonly offset: number
+  /** Spring reads `[]` as empty text. */
+  readonly isEmptyList?: true
 }
 
 /** One of the parts between a file's separators. A later property replaces one of the same name. */

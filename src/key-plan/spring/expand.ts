@@ -31,6 +31,7 @@ export interface SpringPlace {
   readonly isInProfileFile: boolean
   /** As Spring names it. */
   readonly property: string
+  readonly isEmptyList?: true
 }
 
 /** The API returns an empty value as null. Spring takes that for absent, so the application's default would apply. */
@@ -63,6 +64,7 @@ export async function expandForSpring(file: SpringFile, prefix: string): Promise
           profile,
           isInProfileFile: !!file.profile,
           property: property.name,
+          ...(property.isEmptyList && { isEmptyList: true as const }),
         },
         ...(readOnlyFromFiles.test(property.name) && {
           mistake: { code: 'ignored-in-keys' as const, detail: settingOf(property.name) },

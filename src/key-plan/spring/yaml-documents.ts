@@ -57,8 +57,7 @@ class Flattener {
           member.offset,
         )
     } else if (isSeq(node)) {
-      // Spring cannot bind the placeholder for an empty value to a list of objects, and would not start.
-      if (node.items.length === 0) throw new Refused('empty-list', offset)
+      if (node.items.length === 0) this.#properties.push({ name, text: '', offset, isEmptyList: true })
       for (const [at, item] of node.items.entries())
         this.#add(`${name}[${at}]`, item, offsetOf(item) || offset)
     } else this.#properties.push({ name, text, offset })

@@ -76,3 +76,20 @@ test('-spring expands a YAML file above 1 MiB', async () => {
   const files = { 'a.yml': `# ${'x'.repeat(2 ** 20)}\na: 1` }
   expect(await (await keyWorld()).from('sync -spring', files)).toMatchObject({ code: 0 })
 })
+
+test('an empty list hides a shared list of scalars, and gets a warning only when it is written', async () => {
+  const world = await keyWorld()
+  const files = { 'application.yml': 'hosts: [a, b]', 'shop.yml': 'hosts: []' }
+  expect(await world.from('sync -strict -spring', files)).toMatchObject(saying(0, 'suits a list of scalars'))
+  expect(world.keys()).toMatchObject({ 'shop/hosts': '${proconsul.empty:}' })
+  expect(await world.from('sync -strict -spring', files)).toMatchObject({ code: 0, stderr: '' })
+})
+
+test('an empty list is refused if another file has objects in that list', async () => {
+  const world = await keyWorld()
+  const files = { 'application.yml': 'my-routes: [{id: a}]', 'shop.yml': 'myRoutes: []' }
+  expect(await world.from('sync -spring', files)).toMatchObject(
+    saying(1, 'list of application/my-routes[0]/id'),
+  )
+  expect(world.keys()).toEqual({})
+})

@@ -312,3 +312,14 @@ test.each<[string, string[], Files, emptied?: string]>([
   expect(outcome).toMatchObject(emptied ? saying(5, `empties p/${emptied}, which Spring`) : { code: 0 })
   expect(Object.keys(world.keys())).not.toContain(keys[0])
 })
+
+test.each([
+  ['a: 1', /healthy.*removal of p\/shop\/url is unverified.*until a restart/],
+  ['a: 1\nurl: 2', /^Verified shop/],
+])('-spring calls no removed property verified, and exits with 0: %j', async (text, verdict) => {
+  const { world } = await shopWorld()
+  for (const key of ['shop/a', 'shop/url']) await world.ask(`PUT /v1/kv/p/${key}`, '1')
+  const { code, stdout } = await world.from(`${verify} -spring`, { ...stored, 'shop.yml': text })
+  expect(code).toBe(0)
+  expect(stdout.trim().split('\n').at(-1)).toMatch(verdict)
+})
