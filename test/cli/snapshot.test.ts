@@ -11,6 +11,7 @@ import { openArchive } from '../../src/archive/read-archive.ts'
 import { startListener, type Listener } from '../../src/api/index.ts'
 import { errorReply } from '../../src/api/replies.ts'
 import { failure } from '../../src/base/failure.ts'
+import { newestLevel } from '../../src/base/format-level.ts'
 import type { ApiReply } from '../../src/ports/request.ts'
 import { putEntry } from '../features/mesh/catalog/world.ts'
 import { aCheck, aNode, aService } from '../state/builders.ts'
@@ -218,4 +219,16 @@ test('a restore names the fields of config entries that have no effect here', as
     code: 0,
     stderr: expect.stringMatching(/have no effect .*:\n {2}service-defaults\/web: EnvoyExtensions/),
   })
+})
+
+test('a restore names the namespaces that lose their mark for production', async () => {
+  registry.apply({ type: 'raise-format-level', level: newestLevel })
+  const mark = (Name: string, Production: boolean) =>
+    ask(api, 'PUT /v1/namespace', { body: { Name, Production } })
+  await Promise.all([mark('dev', false), mark('prod', false), mark('pay', true)])
+  await snapshot('save', file('marks.snap'))
+  await Promise.all([mark('prod', true), mark('default', true)])
+  const { code, stderr } = await snapshot('restore', file('marks.snap'))
+  expect(code).toBe(0)
+  expect(stderr).toMatch(/no longer marked as production.*:\n {2}default\n {2}prod\n(?! )/)
 })

@@ -111,8 +111,15 @@ function withConsulToken(values: Values): Values {
   return token ? { ...others, token } : values
 }
 
-const separate = (typed: readonly string[]): readonly string[] =>
-  typed.flatMap((each) => each.split(',').map((address) => withoutLogin(address.trim()))).filter(Boolean)
+/** A password may contain commas, so logins are removed from the longest parts that can be one address. */
+function separate(typed: readonly string[]): readonly string[] {
+  const parts = typed.flatMap((each) => each.split(/,(?= *[a-z]+:\/\/)/i))
+  const lists = parts.flatMap((part) => part.split(/(?<=@[\w.:[\]-]{1,255}:\d{1,5}),/))
+  return lists
+    .flatMap((list) => withoutLogin(list.trim()).split(','))
+    .map((address) => withoutLogin(address.trim()))
+    .filter(Boolean)
+}
 
 async function report(consul: Consul, values: Values, cli: CliEnvironment): Promise<number> {
   const ours = await newClusterOf(values, cli)

@@ -12,6 +12,7 @@ import { clusterFlags, type AgentApi } from '../agent-api.ts'
 import { changesOfClusterServices, listClusterServices } from '../backup/cluster-services.ts'
 import { encryptionFlags, readKeyFile } from '../backup/encryption.ts'
 import { decrypted } from '../backup/open-backup.ts'
+import { marksLostBy } from '../backup/production-marks.ts'
 import { agentCommand } from '../command.ts'
 import { surveyOf, type Surveyed } from '../migrate/restored.ts'
 import { CliError } from '../cli-error.ts'
@@ -118,10 +119,12 @@ export const restore = agentCommand({
       omissions = [],
       findings = [],
       clusterServices,
+      namespaces,
     } = await surveyOf(await archive()).catch((): Surveyed => ({}))
     const changes = clusterServices
       ? changesOfClusterServices(await listClusterServices(await inDefaultNamespace(api)), clusterServices)
       : []
+    const unmarked = namespaces ? await marksLostBy(namespaces, await inDefaultNamespace(api)) : []
     const omitted = await send(archive, api, flags.force)
     cli.print('Restored snapshot\n')
     if (omitted) {
@@ -129,6 +132,10 @@ export const restore = agentCommand({
         `The format level of this cluster is too low for some records (${omitted}). To get them back, upgrade all servers and restore again.`,
       )
     }
+    if (unmarked.length > 0)
+      cli.printError(
+        `These namespaces are no longer marked as production. Mark each again with 'proconsul namespace update -name=NAME -production':\n${listed(unmarked)}`,
+      )
     for (const { text, names } of findings) cli.printError(`${text}:\n${listed(names)}`)
     // Print every name, because they are not recorded anywhere else.
     for (const { text, names } of changes) cli.printError(`${text}:\n  ${names.join('\n  ')}`)

@@ -1,5 +1,6 @@
 /** A snapshot of either cluster in memory. Both must fit into the memory of a server anyway. */
 import { readSections } from '../../state/namespaces/sections.ts'
+import { hasOwnStore, namespaceTable, type NamespaceRecord } from '../../state/namespaces/table.ts'
 import { inOurFormat, type Omission } from '../../archive/consul-state.ts'
 import { openArchive } from '../../archive/read-archive.ts'
 import type { ListedRecord } from '../../state/index.ts'
@@ -49,6 +50,17 @@ export async function peeringsIn(bytes: Buffer): Promise<readonly string[]> {
     names.push(namespace === undefined ? name : `${name} in namespace ${namespace}`)
   }
   await readArchive(bytes, take, take)
+  return names
+}
+
+/** The names of the namespaces besides `default`. */
+export async function namespacesIn(bytes: Buffer): Promise<Set<string>> {
+  const names = new Set<string>()
+  await readArchive(bytes, (listed) => {
+    if (listed.type !== 'declared' || listed.table.name !== namespaceTable.name) return
+    const record = listed.record as NamespaceRecord
+    if (hasOwnStore(record)) names.add(record.name)
+  })
   return names
 }
 

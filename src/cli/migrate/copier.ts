@@ -1,7 +1,7 @@
 /** Copies Consul's state into the new cluster, without ever overwriting data that was written there. */
 import { defaultNamespace } from '../../base/rules/namespace.ts'
 import { TransientCliError, CliError } from '../cli-error.ts'
-import { contentOf, fetchArchive, peeringsIn } from './archive.ts'
+import { contentOf, fetchArchive, namespacesIn, peeringsIn } from './archive.ts'
 import type { Content } from './content.ts'
 import { longRequest } from './long-request.ts'
 import type { NewCluster } from './new-cluster.ts'
@@ -57,6 +57,7 @@ export class Copier {
   async #expectReplaceable(content: Content): Promise<void> {
     const archive = await this.#current()
     refusePeerings(await peeringsIn(archive))
+    refuseNamespaces([...(await namespacesIn(archive))].filter((name) => !content.has('namespace', name)))
     if (!this.#mayReplace) this.#refuseOwnData(content, await contentOf(archive))
   }
 
@@ -85,5 +86,13 @@ function refusePeerings(names: readonly string[]): void {
   if (names.length === 0) return
   throw new TargetNotEmptyError(
     `The new cluster has peerings: ${namesText(names)}.\nNothing was overwritten. Remove them with 'proconsul peering delete', and peer again after the last copy.`,
+  )
+}
+
+/** A copy never deletes a namespace, because it may be production, and -force names only what `default` loses. */
+function refuseNamespaces(names: readonly string[]): void {
+  if (names.length === 0) return
+  throw new TargetNotEmptyError(
+    `The new cluster has namespaces: ${namesText(names)}.\nNothing was overwritten. Remove them with 'proconsul namespace delete', and create them again after the last copy.`,
   )
 }

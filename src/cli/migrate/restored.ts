@@ -1,5 +1,6 @@
 /** What `snapshot restore` reports about an archive, which it reads as a stream. */
 import { readSections } from '../../state/namespaces/sections.ts'
+import { namespaceTable, type NamespaceRecord } from '../../state/namespaces/table.ts'
 import { inOurFormat, type Omission } from '../../archive/consul-state.ts'
 import type { Finding } from '../../archive/finding.ts'
 import { openArchive } from '../../archive/read-archive.ts'
@@ -18,17 +19,21 @@ export interface Surveyed {
   /** About config entries that are restored, but do not work as in Consul. */
   readonly findings?: readonly Finding[]
   readonly clusterServices?: readonly Instance[]
+  readonly namespaces?: readonly NamespaceRecord[]
 }
 
 export async function surveyOf(archive: AsyncIterable<Buffer>): Promise<Surveyed> {
   const omissions: Omission[] = []
   const entries: Stamped[] = []
   const clusterServices: Instance[] = []
+  const namespaces: NamespaceRecord[] = []
   const tables = await loadTables(features)
   const reader = readSections(tables, (each, namespace) => {
     if (each.type === 'declared' && each.table.name === entryTable.name) entries.push(each.record)
     if (each.type === 'declared' && each.table.name === instanceTable.name)
       clusterServices.push({ ...(each.record as InstanceRow), namespace })
+    if (each.type === 'declared' && each.table.name === namespaceTable.name)
+      namespaces.push(each.record as NamespaceRecord)
   })
   const { state } = await openArchive(archive)
   const content = inOurFormat(tables, state, (omission) => {
@@ -39,5 +44,6 @@ export async function surveyOf(archive: AsyncIterable<Buffer>): Promise<Surveyed
     omissions,
     findings: entryFindings(entries as ConfigEntry[]),
     clusterServices,
+    namespaces,
   }
 }

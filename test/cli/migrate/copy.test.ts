@@ -11,6 +11,7 @@ import { newestLevel } from '../../../src/base/format-level.ts'
 import { fixedPort } from '../../../src/base/rules/namespace.ts'
 import { selectNamespace } from '../../../src/namespaces/api/select.ts'
 import { type ApiHandler, type ApiReply, replyOf } from '../../../src/ports/request.ts'
+import { creation } from '../../namespaces/log.ts'
 import { registryWorld, type RegistryWorld } from '../../support/api-world.ts'
 import { eventually } from '../../support/eventually.ts'
 import type { LocalRegistry } from '../../support/local-registry.ts'
@@ -178,6 +179,28 @@ test.each([[[]], [['-force']]])('a cluster with a peering gets no copy, with the
   expect(outcome).toMatchObject({ code: 1, stderr: expect.stringContaining('has peerings: east.') })
   expect(valueOf(ours, 'a')).toBeUndefined()
 })
+
+test.each([[[]], [['-force']]])(
+  'a cluster with a namespace is told to delete it, with the flags %j',
+  async (flags) => {
+    ours.registry.apply({ type: 'raise-format-level', level: newestLevel })
+    const { registry } = ours
+    registry.stores.apply(++registry.index, creation('dev'))
+    registry.snapshot = () => ({ index: registry.index, term: 1, content: registry.stores.snapshot() })
+    const outcome = await runWith([
+      'migrate',
+      '-copy',
+      ...flags,
+      `-http-addr=${ours.address}`,
+      consul.address,
+    ])
+    expect(outcome).toMatchObject({
+      code: 1,
+      stderr: expect.stringMatching(/namespaces: dev\.\n.*namespace delete/),
+    })
+    expect(outcome.stderr).not.toContain('-force')
+  },
+)
 
 test('data from before is only replaced with -force', async () => {
   set(ours, 'old', 'x')
