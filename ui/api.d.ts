@@ -6277,6 +6277,8 @@ export interface Silence {
   CreateIndex: number
   /** The index of its last change. */
   ModifyIndex: number
+  /** Outside `default`: it was set for the node's whole host in `default`. */
+  IsOfHost?: boolean
 }
 
 /** A watch that sends notifications. */

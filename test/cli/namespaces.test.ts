@@ -139,6 +139,23 @@ test('maint shows the drain of the whole host, and the namespace in which to end
   expect((await run('maint -disable')).stderr).toMatch(both)
 })
 
+test('ending the drain of a host names the namespaces that still drain it', async () => {
+  const drain = { Node: 'n', ServiceID: '', Maintenance: 'load test' }
+  const { run } = await agentWith({
+    'DELETE /v1/catalog/override?node=n&part=maintenance': [200, true],
+    'GET /v1/health/node/n?registered': [200, []],
+    'GET /v1/namespaces?stale': [200, ['default', 'dev', 'prod', 'test'].map((Name) => ({ Name }))],
+    'GET /v1/catalog/overrides?ns=dev&node=n': [200, [drain]],
+    'GET /v1/catalog/overrides?ns=prod&node=n': [200, [{ ...drain, ServiceID: 'web' }]],
+  })
+  const { code, stderr } = await run('maint -node=n -disable')
+  expect(code).toBe(0)
+  expect(stderr.trim().split('\n')).toEqual([
+    '"n" is still drained in namespace dev: load test. To end it, run: proconsul maint -disable -namespace=dev -node=n',
+    expect.stringContaining('may still be drained in namespace test'),
+  ])
+})
+
 test('a service is registered and deregistered in the namespace that its file names', async () => {
   const [add, remove] = [
     'PUT /v1/agent/service/register?ns=dev',

@@ -140,6 +140,7 @@ const silence = returned(
     Service: 'Empty for a node or peer.',
     Node: 'Empty for a service or peer.',
     Peer: 'Only for a peer.',
+    'IsOfHost?': flag("Outside `default`: it was set for the node's whole host in `default`."),
     Reason: 'Why.',
     SetAt: time('When it was set.'),
     ExpiresAt: time('When it ends.'),

@@ -155,6 +155,8 @@ export interface Silence {
   readonly Service: string
   readonly Node: string
   readonly Peer?: string
+  /** It was set for the node's whole host in `default`, and can be removed only there. */
+  readonly IsOfHost?: boolean
   readonly Reason: string
   readonly SetAt: string
   readonly ExpiresAt: string

@@ -27,7 +27,7 @@ export async function listClusterServices(api: AgentApi): Promise<readonly Insta
   }
 }
 
-async function otherNamespaces(api: AgentApi): Promise<readonly string[]> {
+export async function otherNamespaces(api: AgentApi): Promise<readonly string[]> {
   try {
     const all = await api.observe<readonly { readonly Name: string }[]>('/v1/namespaces', { stale: true })
     if (!Array.isArray(all)) return []

@@ -5,7 +5,9 @@ import { maintenanceCheckId } from '../../base/rules/check-ids.ts'
 import { defaultNamespace } from '../../base/rules/namespace.ts'
 import { printable } from '../../base/syntax/printable.ts'
 import { CliError } from '../cli-error.ts'
+import type { CliEnvironment } from '../environment.ts'
 import { overridePath } from './override.ts'
+import { otherNamespaces } from '../backup/cluster-services.ts'
 import { namespaceFlags, warnOfPartialNode } from '../namespaces.ts'
 
 export const maint = agentCommand({
@@ -68,6 +70,7 @@ export const maint = agentCommand({
       (service ? ` for ${JSON.stringify(service)}` : '') + (node ? ` on ${JSON.stringify(node)}` : '')
     cli.print(`${what} maintenance is now ${enable ? 'enabled' : 'disabled'}${whom}\n`)
     if (node && !service) warnOfPartialNode(api, cli)
+    if (node && !service && disable && api.namespace === undefined) await warnOfOtherDrains(api, cli, node)
     if (node || enable) return
     for (const each of await drainingOverrides(api, service || undefined)) {
       const what = each.ServiceID ? `the instance "${each.ServiceID}"` : `the node "${each.Node}"`
@@ -109,6 +112,29 @@ async function drainingOverrides(api: AgentApi, service: string | undefined): Pr
   } catch (error) {
     if (error instanceof CliError) return []
     throw error
+  }
+}
+
+/** Ending the drain of a whole host leaves the drains that were made in other namespaces. */
+async function warnOfOtherDrains(api: AgentApi, cli: CliEnvironment, node: string): Promise<void> {
+  const unlessFailed = (place: string) => (error: unknown) => {
+    if (!(error instanceof CliError)) throw error
+    cli.printError(printable(`Warning: "${node}" may still be drained in ${place}: ${error.message}`))
+    return []
+  }
+  for (const name of await otherNamespaces(api).catch(unlessFailed('other namespaces'))) {
+    const all = await api
+      .withNamespace(name)
+      .observe<readonly Override[]>('/v1/catalog/overrides', { node })
+      .catch(unlessFailed(`namespace ${name}`))
+    const drain = all.find(({ ServiceID, Maintenance }) => ServiceID === '' && Maintenance)
+    if (!drain) continue
+    const command = endCommand({ ...drain, scope: [`-namespace=${name}`] })
+    cli.printError(
+      printable(
+        `"${node}" is still drained in namespace ${name}: ${drain.Maintenance}. To end it, run: ${command}`,
+      ),
+    )
   }
 }
 

@@ -55,7 +55,7 @@ function table(all: readonly Silence[]): string {
   if (all.length === 0) return 'No silences\n'
   const rows = all.map((each) => [
     each.Peer ? `(peer ${each.Peer})` : each.Service || '-',
-    each.Node || '-',
+    each.IsOfHost ? `${each.Node} (whole host, in default)` : each.Node || '-',
     each.ExpiresAt.replace(/\.\d+Z$/, 'Z'),
     each.Description || each.AccessorID || '-',
     each.Reason,

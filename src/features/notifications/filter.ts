@@ -4,6 +4,7 @@ import type { Comparison, Expression } from '../../api/filter/expression.ts'
 import type { Field, Fields } from '../../api/filter/fields.ts'
 import { parse } from '../../api/filter/parse.ts'
 import { unlimited } from '../../base/budget.ts'
+import { defaultNamespace } from '../../base/rules/namespace.ts'
 
 /** By selector. */
 export type FilterRow = Readonly<Record<'Node' | 'ServiceID' | 'CheckID', string> & Record<string, unknown>>
@@ -20,6 +21,8 @@ export interface WatchFilter {
   readonly services: readonly string[]
   /** The same for `Namespace` and `Namespaces`. */
   readonly namespaces: readonly string[]
+  /** Whether nothing in this namespace can match, whatever its other fields are. */
+  excludes(namespace: string): boolean
 }
 
 const word: Field = { kind: 'text' }
@@ -65,7 +68,28 @@ export function compileFilter(text: string | undefined): WatchFilter {
     countsHealthy: reads('Healthy'),
     services: valuesOf('ServiceName'),
     namespaces: [...valuesOf('Namespace'), ...valuesOf('Namespaces', 'In')],
+    excludes: (namespace) => expression !== undefined && verdictIn(namespace, expression) === false,
   }
+}
+
+/** The result for every row of a namespace. Undefined if it depends on other fields. */
+function verdictIn(namespace: string, expression: Expression): boolean | undefined {
+  if (expression.kind === 'comparison') {
+    const [name] = expression.selector
+    // Only hosts have several namespaces, and they fail in `default`.
+    const isKnown = name === 'Namespace' || (name === 'Namespaces' && namespace !== defaultNamespace)
+    return isKnown
+      ? testOf(expression)({ Namespace: namespace, Namespaces: [namespace] }, unlimited)
+      : undefined
+  }
+  if (expression.kind === 'not') {
+    const inner = verdictIn(namespace, expression.part)
+    return inner === undefined ? undefined : !inner
+  }
+  const verdicts = expression.parts.map((part) => verdictIn(namespace, part))
+  const deciding = expression.kind === 'or'
+  if (verdicts.includes(deciding)) return deciding
+  return verdicts.includes(undefined) ? undefined : !deciding
 }
 
 function testOf(expression: Expression): Test {

@@ -137,7 +137,7 @@ export class RunningWatch {
   #checkVisibility(viewer: Authorizer | undefined): void {
     const { clock } = this.#parts
     if (clock.nowMs() < this.#visibility.untilMs) return
-    const warnings = [...blindSpots(this.#covered, viewer, this.watch)]
+    const warnings = [...blindSpots(this.#covered, viewer, this.watch, this.#filter)]
     for (const name of new Set(this.#filter.namespaces).difference(this.#sight.states))
       warnings.push(
         `its filter names the namespace ${JSON.stringify(name)}, which does not exist; create it, or correct the name`,

@@ -41,7 +41,18 @@ export function notificationHandlers(
       call,
       context.registry.namespace,
     )
-  const api = { ...silences, listAlerts, readStatus: (): ApiReply => jsonReply(status()), test }
+  const withRoot =
+    (run: typeof silences.listSilences) =>
+    (context: RegistryContext, call: Call): Promise<ApiReply> =>
+      run(context, call, rootContext?.()?.registry.state)
+  const api = {
+    ...silences,
+    listSilences: withRoot(silences.listSilences),
+    removeSilence: withRoot(silences.removeSilence),
+    listAlerts,
+    readStatus: (): ApiReply => jsonReply(status()),
+    test,
+  }
   return (core) => bindFeatureRoutes(notificationRoutes, api, core)
 }
 

@@ -4,6 +4,7 @@ import { defaultNamespace } from '../../base/rules/namespace.ts'
 import { authorizerIn, hasRightIn, type Authorizer } from '../../ports/access.ts'
 import type { StateReader } from '../../state/index.ts'
 import { historyTimelines } from '../history/tables.ts'
+import type { WatchFilter } from './filter.ts'
 import type { HealthWatch } from './settings.ts'
 import { listed } from './text.ts'
 
@@ -27,14 +28,16 @@ export function blindSpots(
   covered: Covered,
   viewer: Authorizer | undefined,
   watch: HealthWatch,
+  filter: Pick<WatchFilter, 'excludes'>,
 ): readonly string[] {
   if (covered.size === 0)
     return [`its namespace "${watch.namespace}" does not exist; create it, or correct the name`]
   if (!viewer) return []
-  const unreadable = [...covered.keys()].filter(
+  const wanted = new Map([...covered].filter(([name]) => !filter.excludes(name)))
+  const unreadable = [...wanted.keys()].filter(
     (name) => name !== defaultNamespace && !hasRightIn(viewer, name),
   )
-  const warnings = [...covered]
+  const warnings = [...wanted]
     .filter(([name]) => !unreadable.includes(name))
     .flatMap(([name, state]) =>
       blindSpotsIn(state, authorizerIn(viewer, name), watch).map((warning) =>

@@ -133,6 +133,28 @@ test('a token reports where it may read, and raises a condition for the rest', a
   ])
 })
 
+test.each([
+  ['Namespace != prod', false],
+  ['Namespace == dev and Status == critical', false],
+  ['not (Namespace == prod or ServiceName == web)', false],
+  ['Namespace not matches "^pro"', false],
+  ['dev in Namespaces', false],
+  ['Namespace != prod or Status == critical', true],
+  ['not (Namespace == prod and ServiceName == web)', true],
+  ['Namespace != dev', true],
+])('the filter %s needs rights in prod: %s', async (filter, isLimited) => {
+  const world = await healthy({ filter })
+  const all: Authorizer = {
+    id: 'all',
+    allows: () => true,
+    allowsAllBelow: () => true,
+    allowsAnyRecord: () => true,
+  }
+  world.authorizerOf = async () => ({ ...all, in: (name) => (name === 'prod' ? denied : all) })
+  await world.after(600)
+  expect(world.codes).toEqual(isLimited ? ['notifications-limited'] : [])
+})
+
 test('a watch for a missing namespace raises a condition', async () => {
   expect((await healthy({ namespace: 'prd' })).codes).toEqual(['notifications-limited'])
 })

@@ -25,7 +25,7 @@ export function isUnderSilence({ state, root, nowMs }: Moment, failure: Failure 
 }
 
 /** External nodes of the same name are unrelated. A host that has left is in neither catalog, and its losses stay silent. */
-function isAgent(node: string, state: StateReader, root: StateReader): boolean {
+export function isAgent(node: string, state: StateReader, root: StateReader): boolean {
   const { catalog } = state.catalog.nodeRecord(node) ? state : root
   return !isExternalNode(catalog, node, root.catalog)
 }

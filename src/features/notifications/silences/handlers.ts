@@ -17,11 +17,13 @@ import { gates } from '../../../base/format-level.ts'
 import { namespaceFault } from '../../../base/rules/namespace.ts'
 import { filterInSteps } from '../../../base/steps.ts'
 import { encodeRows } from '../../../consul-json/encode.ts'
+import type { Registry } from '../../../ports/registry.ts'
 import type { ApiReply } from '../../../ports/request.ts'
 import { decodeBody, duration, each, object, text } from '../../../records/decode.ts'
 import { authorFields } from '../../../state/author.ts'
 import { changeTable } from '../../../state/schema/change-table.ts'
 import { seesPeers } from '../conditions.ts'
+import { hostSilences, withHostSilences, wokenByRoot, type ListedSilence } from './of-hosts.ts'
 import {
   hasOneSubject,
   silence,
@@ -41,7 +43,7 @@ const nameLengthMax = 512
 const reasonLengthMax = 1_024
 const ttlMs = { min: 1_000, max: 30 * 86_400_000 }
 
-const visibleSilences: Visibility<readonly Silence[]> = {
+const visibleSilences: Visibility<readonly ListedSilence[]> = {
   isOpenTo: (authorizer) =>
     readsTokens(authorizer) &&
     seesNodes(authorizer) &&
@@ -57,14 +59,22 @@ const visibleSilences: Visibility<readonly Silence[]> = {
   },
 }
 
-export function listSilences(context: RegistryContext, call: Call): Promise<ApiReply> {
+/** `root` is the state of `default`, and undefined within `default`. */
+export function listSilences(
+  context: RegistryContext,
+  call: Call,
+  root?: Registry['state'],
+): Promise<ApiReply> {
+  const { state } = context.registry
   const key = parameters.some((name) => call.query.has(name)) ? silenceKey(targetIn(call)) : ''
   const keep = (row: Silence): boolean => key === '' || silenceKey(row) === key
-  return read(context, call, {
-    query: context.registry.state.table(silenceTable).all(),
+  const jsonOf = (row: ListedSilence): string =>
+    JSON.stringify({ ...(silence.toJson(row) as object), IsOfHost: row.isOfHost })
+  return read(root ? { ...context, blocking: wokenByRoot(context.blocking, root) } : context, call, {
+    query: root ? withHostSilences(state, root) : state.table(silenceTable).all(),
     form: key,
     visible: visibleSilences,
-    encode: (all) => encodeRows(all.filter(keep), (row) => JSON.stringify(silence.toJson(row))),
+    encode: (all) => encodeRows(all.filter(keep), jsonOf),
   })
 }
 
@@ -122,13 +132,22 @@ function prefixWarnings({ registry: { state } }: RegistryContext, target: Target
 }
 
 /** Returns `false` if there was nothing to remove. */
-export async function removeSilence(context: RegistryContext, call: Call): Promise<ApiReply> {
+export async function removeSilence(
+  context: RegistryContext,
+  call: Call,
+  root?: Registry['state'],
+): Promise<ApiReply> {
   const target = targetIn(call)
   await authorize(context, call, target)
   const key = silenceKey(target)
-  if (!context.registry.state.table(silenceTable).rows().get(key))
-    return removeNothing(context, call.request, changeTable(silenceTable, []))
-  return write(context, call.request, changeTable(silenceTable, [{ delete: key }]))
+  const { state } = context.registry
+  if (state.table(silenceTable).rows().get(key))
+    return write(context, call.request, changeTable(silenceTable, [{ delete: key }]))
+  if (root && hostSilences(state, root).some((row) => silenceKey(row) === key))
+    throw badRequest(
+      `${JSON.stringify(target.node)} is silenced as a whole host; remove that silence in the namespace default`,
+    )
+  return removeNothing(context, call.request, changeTable(silenceTable, []))
 }
 
 /** Anyone who may put something into maintenance may also silence it. So may operators, who are on call for everything. */
