@@ -7595,6 +7595,8 @@ export interface ImportSummary {
 export interface PeerSummary {
   /** Our name for the peer. */
   Name: string
+  /** The namespace behind it, if that is in this datacenter. Unless `Name` has it, it needs `peering:read`. */
+  Namespace?: string
   /** Unless it is `ACTIVE`, the counts are the last known ones. */
   State: 'PENDING' | 'ESTABLISHING' | 'ACTIVE' | 'FAILING' | 'TERMINATED'
   /** Its shared names. */
@@ -7647,6 +7649,8 @@ export interface NamespaceSummary {
     Name: string
     /** Its state. */
     State: 'passing' | 'starting' | 'degraded' | 'down' | 'gone' | 'flapping' | 'maintenance'
+    /** It is a shared name. Those count only while they are down. */
+    Shared?: boolean
   }>
   /** Nodes that fail or flap, unless they are in maintenance. */
   FailingNodes: number

@@ -116,9 +116,9 @@ test('the page shows who used the service and the bad value, and who asks for a 
   await reader.getByText('outdated').waitFor()
   await open()
   await reader.getByText('paymnets').waitFor()
-  // The page itself is no consumer.
+  // The page itself is no consumer. Without a token of its own, it cannot know whether the empty list is complete.
   await open('services/cart')
-  await page.getByText('No consumers were recorded').waitFor()
+  await page.getByText('There may be consumers that you cannot see').waitFor()
 })
 
 test('a token that may read one service sees its past, and nothing else', async () => {

@@ -78,6 +78,25 @@ test.each([
   expect(verdict({}, rows)).toBe(expected),
 )
 
+test.each<[string, object, string]>([
+  ['alone', {}, 'shared-down critical 1'],
+  ['beside a local outage', { services: gone }, 'failures critical'],
+  ['beside an outage elsewhere', { otherNamespaces: [{ DownServices: 1 }] }, 'shared-down critical 1'],
+  [
+    'in dev, while production is down',
+    { otherNamespaces: [{ DownServices: 1, Production: true }] },
+    'production-outage critical 1',
+  ],
+  [
+    'in production, while another is down',
+    { isProduction: true, otherNamespaces: [{ DownServices: 1, Production: true }] },
+    'shared-down critical 1',
+  ],
+])('a shared name without instances is an outage, %s', (_, facts, expected) => {
+  const conditions = [{ Node: 's', Code: 'peering-down', Peer: 'ns-infra' }]
+  expect(verdict({ sharedDown: [{ Name: 'mail' }], ...facts }, conditions)).toBe(expected)
+})
+
 test('the condition of a peering concerns its peers, and not the leader that reports it', () => {
   const groups = groupConditions(['east', 'west'].map((Peer) => ({ Node: 's', Code: 'peering-down', Peer })))
   expect(groups).toMatchObject([{ peers: [{ name: 'east' }, { name: 'west' }] }])

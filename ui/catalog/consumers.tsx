@@ -9,18 +9,25 @@ import { nodeLink, serviceLink } from '../parts/addresses.ts'
 import { clusterNow } from '../parts/clock.ts'
 import { dateOf, lengthOf, say, sentence, verbatim, written } from '../parts/language.tsx'
 import { hasAccessControl } from '../parts/self.ts'
+import { mayOmit } from '../parts/visibility.tsx'
+import { Receiver } from '../peers/source.tsx'
 
 const rowsAtOnce = 10
 /** Long, because each request reaches all agents. */
 const intervalMs = 20_000
 const protocols: Partial<Record<Consumer['Via'], string>> = { http: 'HTTP', dns: 'DNS', xds: 'xDS' }
+const ways: Partial<Record<Consumer['Via'], 'viaStream' | 'viaWatch' | 'viaShare' | 'viaExport'>> = {
+  stream: 'viaStream',
+  watch: 'viaWatch',
+  share: 'viaShare',
+  export: 'viaExport',
+}
+
+export const useServiceConsumers = (service: string): Live<Consumer[]> =>
+  useOptional(request('GET /v1/catalog/consumers/{service}', { path: { service } }), intervalMs)
 
 export function ServiceConsumers({ name }: { name: string }): ComponentChildren {
-  const live = useOptional(
-    request('GET /v1/catalog/consumers/{service}', { path: { service: name } }),
-    intervalMs,
-  )
-  return <Consumers live={live} />
+  return <Consumers live={useServiceConsumers(name)} service={name} />
 }
 
 export function KeyConsumers({
@@ -47,12 +54,20 @@ interface ConsumersProps {
   readonly title?: string
   /** Of the key's current version. */
   readonly index?: number | undefined
+  /** The one whose consumers these are. */
+  readonly service?: string
+}
+
+interface Subject {
+  readonly index: number
+  readonly service: string
 }
 
 /** Empty if agents report no consumers or access is denied. */
-function Consumers({ live, title, index = 0 }: ConsumersProps): ComponentChildren {
+function Consumers({ live, title, index = 0, service = '' }: ConsumersProps): ComponentChildren {
   const { value: all } = live
   if (!all) return null
+  const hidden = service ? 'consumersMayBeHidden' : 'noConsumersVisible'
   return (
     <section class="consumers">
       <h2>
@@ -63,9 +78,9 @@ function Consumers({ live, title, index = 0 }: ConsumersProps): ComponentChildre
         )}
       </h2>
       {all.length > 0 ? (
-        <ConsumerTable all={all} index={index} />
+        <ConsumerTable all={all} subject={{ index, service }} />
       ) : (
-        <p class="empty">{say(live.isFiltered ? 'noConsumersVisible' : 'noConsumers')}</p>
+        <p class="empty">{say(mayOmit(live) ? hidden : 'noConsumers')}</p>
       )}
       {live.isIncomplete && (
         <p class="empty">
@@ -76,36 +91,42 @@ function Consumers({ live, title, index = 0 }: ConsumersProps): ComponentChildre
   )
 }
 
-const columns: readonly { title: string; cell: (consumer: Consumer, index: number) => ComponentChildren }[] =
-  [
-    {
-      title: say('service'),
-      cell: ({ Service }) =>
-        Service && (
-          <a href={serviceLink(Service)}>
-            <b>{verbatim(Service)}</b>
-          </a>
-        ),
-    },
-    { title: say('caller'), cell: ({ Caller }) => Caller && link(serviceLink(Caller), Caller) },
-    { title: say('node'), cell: ({ Node }) => Node && link(nodeLink(Node), Node) },
-    {
-      title: say('address'),
-      cell: ({ Address }) => Address && <span class="mono">{verbatim(Address)}</span>,
-    },
-    { title: say('token'), cell: ({ AccessorID }) => AccessorID && <TokenName accessor={AccessorID} /> },
-    { title: say('via'), cell: wayOf },
-    { title: say('version'), cell: versionOf },
-    { title: say('lastRead'), cell: lastRead },
-  ]
+const columns: readonly {
+  title: string
+  cell: (consumer: Consumer, subject: Subject) => ComponentChildren
+}[] = [
+  {
+    title: say('service'),
+    cell: ({ Service }) =>
+      Service && (
+        <a href={serviceLink(Service)}>
+          <b>{verbatim(Service)}</b>
+        </a>
+      ),
+  },
+  {
+    title: say('receiver'),
+    cell: (each, { service }) => each.Peer && <Receiver of={each} service={service} />,
+  },
+  { title: say('caller'), cell: ({ Caller }) => Caller && link(serviceLink(Caller), Caller) },
+  { title: say('node'), cell: ({ Node }) => Node && link(nodeLink(Node), Node) },
+  {
+    title: say('address'),
+    cell: ({ Address }) => Address && <span class="mono">{verbatim(Address)}</span>,
+  },
+  { title: say('token'), cell: ({ AccessorID }) => AccessorID && <TokenName accessor={AccessorID} /> },
+  { title: say('via'), cell: wayOf },
+  { title: say('version'), cell: versionOf },
+  { title: say('lastRead'), cell: lastRead },
+]
 
 /** Leaves out columns that no row fills. */
-function ConsumerTable({ all, index }: { all: readonly Consumer[]; index: number }): ComponentChildren {
+function ConsumerTable({ all, subject }: { all: readonly Consumer[]; subject: Subject }): ComponentChildren {
   const [rowsMax, setRowsMax] = useState(rowsAtOnce)
   const shown = all
     .toSorted((a, b) => Number(b.UpToDate === false) - Number(a.UpToDate === false))
     .slice(0, rowsMax)
-  const filled = columns.filter(({ cell }) => shown.some((consumer) => Boolean(cell(consumer, index))))
+  const filled = columns.filter(({ cell }) => shown.some((consumer) => Boolean(cell(consumer, subject))))
   const count = all.length - shown.length
   return (
     <>
@@ -121,7 +142,7 @@ function ConsumerTable({ all, index }: { all: readonly Consumer[]; index: number
           {shown.map((consumer) => (
             <tr>
               {filled.map(({ title, cell }) => (
-                <td key={title}>{cell(consumer, index) || '–'}</td>
+                <Cell key={title}>{cell(consumer, subject)}</Cell>
               ))}
             </tr>
           ))}
@@ -136,6 +157,9 @@ function ConsumerTable({ all, index }: { all: readonly Consumer[]; index: number
   )
 }
 
+const Cell = ({ children }: { children: ComponentChildren }): ComponentChildren =>
+  children ? <td>{children}</td> : <td class="blank">–</td>
+
 /** Descriptions rarely change, and the agent records every denied request. */
 const tokenIntervalMs = 3_600_000
 
@@ -149,14 +173,12 @@ function TokenName({ accessor }: { accessor: string }): ComponentChildren {
 }
 
 function wayOf({ Via, Query, Prefix }: Consumer): ComponentChildren {
-  const way =
-    verbatim(protocols[Via]) ??
-    say(Via === 'stream' ? 'viaStream' : Via === 'watch' ? 'viaWatch' : 'viaAgent')
+  const way = verbatim(protocols[Via]) ?? say(ways[Via] ?? 'viaAgent')
   const through = Query ?? (Prefix === undefined ? undefined : `${Prefix}*`)
   return through ? sentence('isNow', { name: [way], state: through }) : way
 }
 
-function versionOf({ UpToDate, Index = 0 }: Consumer, current: number): ComponentChildren {
+function versionOf({ UpToDate, Index = 0 }: Consumer, { index: current }: Subject): ComponentChildren {
   if (UpToDate === undefined) return undefined
   // The key has changed since the agents responded.
   if (UpToDate && Index < current) return <span class="unknown">{say('loading')}</span>
@@ -165,8 +187,9 @@ function versionOf({ UpToDate, Index = 0 }: Consumer, current: number): Componen
   )
 }
 
-function lastRead({ Watching, LastSeen }: Consumer): ComponentChildren {
+function lastRead({ Watching, LastSeen, Peer }: Consumer): ComponentChildren {
   if (Watching) return <span class="passing">{say('watching')}</span>
+  if (Peer) return say('peerNotConnected')
   const at = new Date(LastSeen)
   return <time title={dateOf(at)}>{say('ago', { time: lengthOf(clusterNow() - at.getTime()) })}</time>
 }

@@ -13,9 +13,10 @@ import { useTitle } from '../parts/navigation.ts'
 import { dashboardOf } from '../parts/self.ts'
 import { Absence } from '../parts/visibility.tsx'
 import { ImportedService } from '../peers/imported-service.tsx'
+import { Receivers } from '../peers/source.tsx'
 import { useSharedNames } from '../peers/summaries.ts'
 import { ConditionNotices } from './condition-notices.tsx'
-import { ServiceConsumers } from './consumers.tsx'
+import { ServiceConsumers, useServiceConsumers } from './consumers.tsx'
 import { InstanceList, addressOf } from './instances.tsx'
 import { healthyOf, totalOf, type Listed } from './listed.ts'
 import { CallFailures, MeshSections } from './mesh-part.tsx'
@@ -48,6 +49,7 @@ function LocalService({ name }: { name: string }): ComponentChildren {
   const found = instances.value ?? []
   const overrides = useOverrides({ service: name })
   const traffic = useTraffic(name, instances.value, actions)
+  const consumers = useServiceConsumers(name).value ?? []
   const tags = sharedTags(found)
   const isShort = tags.join(' ').length <= tagsAboveMax
   const loss = found.length === 0 && listed?.timeline?.Gone
@@ -60,6 +62,7 @@ function LocalService({ name }: { name: string }): ComponentChildren {
         {(found.length > 0 || loss) && <SilenceButton kind="service" name={name} actions={actions} />}
         <ShiftButton traffic={traffic} />
       </ServiceHeading>
+      <Receivers all={consumers} service={name} />
       <ActionOutlet actions={actions} />
       {loss && <GoneNotice name={name} loss={loss} actions={actions} />}
       <ConditionNotices groups={data.conditions} />

@@ -38,7 +38,7 @@ export function useElsewhere(): Elsewhere {
 }
 
 /** A proxy may pass only the paths of releases without namespaces. That says nothing about the cluster's health. */
-function isBlocked(all: Live<unknown>): boolean {
+export function isBlocked(all: Live<unknown>): boolean {
   const code = all.headers?.get('X-Proconsul-Error')
   // With these, the proxy has tried to pass the request on.
   const isGatewayError = all.errorStatus === 502 || all.errorStatus === 504

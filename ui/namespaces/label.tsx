@@ -9,12 +9,18 @@ export function ProductionBadge(): ComponentChildren {
   return <strong class="production-badge">{say('production')}</strong>
 }
 
-export function NamespaceLabel({ name }: { name: string }): ComponentChildren {
+export function NamespaceLabel({
+  name,
+  href,
+}: {
+  name: string
+  href?: string | undefined
+}): ComponentChildren {
   const isProduction = isProductionIn(useNamespaces(), name)
   return (
     <>
       <b class="namespace-label" style={{ '--hue': hueOf(name) }}>
-        {verbatim(name)}
+        {href ? <a href={href}>{verbatim(name)}</a> : verbatim(name)}
       </b>
       {isProduction && (
         <>

@@ -10,9 +10,11 @@ import { callsOf } from '../graph/calls.ts'
 import { useFailingCalls } from '../graph/failing-calls.ts'
 import type { Event } from '../history/events.ts'
 import { useTimelines, type Timelines } from '../history/timelines.ts'
-import { useElsewhere } from '../namespaces/elsewhere.tsx'
+import { isBlocked, useElsewhere } from '../namespaces/elsewhere.tsx'
 import { isInDefault } from '../parts/addresses.ts'
 import { mayOmit } from '../parts/visibility.tsx'
+import { sharedNamesDown } from '../peers/imports.ts'
+import { peersIn, usePeerSummaries } from '../peers/summaries.ts'
 import type { Facts } from './verdict.ts'
 import type { AllConditions } from './warnings.tsx'
 
@@ -37,6 +39,9 @@ export function useFacts(
   const health = useServiceHealth(members.failing, conditions.ofDatacenter)
   const graph = useFailingCalls()
   const elsewhere = useElsewhere()
+  const peers = usePeerSummaries()
+  const sharedDown = useMemo(() => sharedNamesDown(peersIn(peers)), [peers.value])
+  const further = [graph, ...elsewhere.sources, ...(isBlocked(peers) ? [] : [peers])]
   const sources = [cluster, ...health.sources, ...members.sources]
   const current: Facts = {
     cluster: cluster.value,
@@ -48,14 +53,15 @@ export function useFacts(
     conditions: conditions.ofDatacenter,
     calls: graph.value && callsOf(graph.value),
     events,
+    sharedDown,
     otherNamespaces: elsewhere.others,
     isProduction: elsewhere.here.isProduction,
     hidden: elsewhere.here.hidden,
     isOutsideDefault: !isInDefault(),
     isOutdated: lostAt.value !== undefined || sources.some(hasFailed),
-    gap: gapOf([...sources, leadersView, conditions.source, ofNodes.source, graph, ...elsewhere.sources]),
+    gap: gapOf([...sources, leadersView, conditions.source, ofNodes.source, ...further]),
     isPartial:
-      mayOmit(health.summaries, ...members.sources, conditions.source, graph, ...elsewhere.sources) ||
+      mayOmit(health.summaries, ...members.sources, conditions.source, ...further) ||
       elsewhere.others.some(({ ServicesHidden }) => ServicesHidden) ||
       conditions.source.status === 'denied',
   }

@@ -49,6 +49,10 @@ function linesOf(verdict: Verdict): [title: ComponentChildren, detail: Component
   const { kind, count, incidents } = verdict
   const [[first], others, down] = [incidents, incidents.length - 1, downIn(incidents)]
   if (kind === 'production-outage') return linesOfProduction(verdict)
+  if (kind === 'shared-down') {
+    const names = verdict.sharedDown.map(({ Name }) => Name)
+    return [areDown(names, namesLengthMax), say('sharedNamesDown', { count })]
+  }
   if (kind === 'everything-hidden' || kind === 'services-hidden') {
     const title = kind === 'everything-hidden' ? 'nothingReadableIn' : 'noServiceReadableIn'
     return [sentence(title, { name: shownNamespace() }), undefined]

@@ -11,6 +11,7 @@ import { say, sentence } from '../parts/language.tsx'
 import { useTitle } from '../parts/navigation.ts'
 import { StateMark } from '../parts/states.tsx'
 import { LoginLink, loginAddress } from '../parts/visibility.tsx'
+import { SharedOutages } from '../peers/shared-outages.tsx'
 import { useFacts, useNodeTimelines } from './facts.ts'
 import { Headline } from './headline.tsx'
 import { LastDayFailures } from './last-day.tsx'
@@ -43,7 +44,7 @@ export function Overview(): ComponentChildren {
     )
   if (facts.hidden === 'everything') return <HealthHidden verdict={verdict} conditions={conditions} />
   const rivals = facts.isProduction ? verdict.productionDown : verdict.downElsewhere
-  const isWorstHere = rivals.length === 0 && verdict.incidents.some(({ isOutage }) => isOutage)
+  const isWorstHere = rivals.length === 0 && verdict.hasOutage
   const calm = facts.isOutdated ? 'noTroubleKnown' : facts.isPartial ? 'noTroubleVisible' : 'noTrouble'
   return (
     <>
@@ -60,8 +61,9 @@ export function Overview(): ComponentChildren {
               ? sentence('needsAttentionIn', { name: namedNamespace() })
               : say('needsAttention')}
           </h2>
+          <SharedOutages names={verdict.sharedDown} />
           <IncidentList incidents={verdict.incidents} actions={actions}>
-            <p class="empty">{say(calm)}</p>
+            {verdict.sharedDown.length === 0 && <p class="empty">{say(calm)}</p>}
           </IncidentList>
           <LastDayFailures services={facts.services} nodes={ofNodes.all} />
         </section>

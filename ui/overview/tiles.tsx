@@ -8,6 +8,7 @@ import { HealthBar } from '../parts/health.tsx'
 import { say, written } from '../parts/language.tsx'
 import { StateMark, stateWord } from '../parts/states.tsx'
 import { countStates, isInDoubt, rankOf, type State } from '../parts/vocabulary.ts'
+import { withSharedNames } from '../peers/imports.ts'
 import type { Facts } from './verdict.ts'
 
 interface Counted {
@@ -17,16 +18,20 @@ interface Counted {
 }
 
 export function Tiles({
-  facts: { services, nodes, conditions, timelineOf },
+  facts: { services, nodes, conditions, timelineOf, sharedDown = [] },
 }: {
   facts: Facts
 }): ComponentChildren {
   const count = services.reduce((sum, { InstanceCount }) => sum + InstanceCount, 0)
   const outdated = outdatedNodes(conditions)
-  const ofServices = services.map(({ verdict }) => ({
-    state: verdict.state,
-    caveat: verdict.basis === 'calls' ? say('withFailingCalls') : caveatOf(verdict),
-  }))
+  const ofServices = withSharedNames(services, sharedDown).map((each): Counted => {
+    if ('peer' in each) return { state: 'down' }
+    const { verdict } = each
+    return {
+      state: verdict.state,
+      caveat: verdict.basis === 'calls' ? say('withFailingCalls') : caveatOf(verdict),
+    }
+  })
   const ofNodes = nodes.map((node): Counted => {
     const state = stateOfNode(node, timelineOf?.(node.name))
     return isInDoubt(state, outdated.has(node.name))

@@ -1,5 +1,5 @@
 /** Chooses the overview's headline. Pure, so the cluster simulator can check it. */
-import type { Check, NamespaceSummary, RaftConfiguration, Timeline } from '../api.d.ts'
+import type { Check, NamespaceSummary, RaftConfiguration, SharedName, Timeline } from '../api.d.ts'
 import { alive, causesOf, type Cause } from '../catalog/causes.ts'
 import {
   isOfNotifications,
@@ -10,6 +10,7 @@ import {
 import { downIn, incidentsOf, type Incident, type IncidentFacts } from '../incidents/incidents.ts'
 import { failureOf } from '../incidents/suspect.ts'
 import { isFailing, isProductionDown, type Hidden } from '../namespaces/health.ts'
+import type { Imported } from '../peers/imports.ts'
 
 export interface Server {
   readonly name: string
@@ -36,6 +37,8 @@ export interface Facts extends IncidentFacts {
   readonly gap?: 'pending' | 'failed' | undefined
   /** The user may not see everything. */
   readonly isPartial?: boolean
+  /** The shared names without a healthy instance. */
+  readonly sharedDown?: readonly Imported<SharedName>[]
   readonly otherNamespaces?: readonly NamespaceSummary[]
   /** The open namespace is marked as production. */
   readonly isProduction?: boolean
@@ -49,6 +52,7 @@ type Kind =
   | 'no-leader'
   | 'servers-down'
   | 'failures'
+  | 'shared-down'
   | 'production-outage'
   | 'everything-hidden'
   | 'services-hidden'
@@ -70,6 +74,9 @@ export interface Verdict {
   readonly servers: readonly Server[]
   readonly causes: readonly Cause[]
   readonly incidents: readonly Incident[]
+  readonly sharedDown: readonly Imported[]
+  /** Of the open namespace: a service, a shared name or a node takes no traffic. */
+  readonly hasOutage: boolean
   /** The other namespaces in which a service is down. */
   readonly downElsewhere: readonly string[]
   /** Those of them that are marked as production. */
@@ -77,7 +84,7 @@ export interface Verdict {
 }
 
 export function verdictOf(facts: Facts): Verdict {
-  const { nodes, services, failing, timelineOf = () => undefined } = facts
+  const { nodes, services, failing, timelineOf = () => undefined, sharedDown = [] } = facts
   const servers = facts.isOutsideDefault ? [] : serversOf(facts)
   const causes = causesOf(nodes, services, failing, timelineOf)
   const incidents = incidentsOf(causes, facts)
@@ -86,13 +93,10 @@ export function verdictOf(facts: Facts): Verdict {
     .filter(({ DownServices }) => DownServices > 0)
     .map(({ Name }) => Name)
   const productionDown = (facts.otherNamespaces ?? []).filter(isProductionDown)
-  const found = { servers, incidents, downElsewhere, productionDown }
+  const hasOutage = sharedDown.length > 0 || incidents.some(({ isOutage }) => isOutage)
+  const found = { servers, incidents, sharedDown, hasOutage, downElsewhere, productionDown }
   const { kind, count = 0 } = kindOf(facts, found) ?? kindOfConditions(urgent) ?? calm(facts)
-  const isRed =
-    kind === 'no-leader' ||
-    downElsewhere.length > 0 ||
-    servers.some(isLost) ||
-    incidents.some(({ isOutage }) => isOutage)
+  const isRed = kind === 'no-leader' || downElsewhere.length > 0 || servers.some(isLost) || hasOutage
   const state =
     kind === 'pending'
       ? 'starting'
@@ -112,13 +116,16 @@ function kindOf(
   {
     servers,
     incidents,
+    sharedDown,
+    hasOutage,
     downElsewhere,
     productionDown,
-  }: Pick<Verdict, 'servers' | 'incidents' | 'downElsewhere' | 'productionDown'>,
+  }: Omit<Verdict, 'kind' | 'count' | 'state' | 'causes'>,
 ): { kind: Kind; count?: number } | undefined {
   if (isOutdated) return { kind: 'unknown' }
   if (cluster && !cluster.Servers.some(({ Leader }) => Leader)) return { kind: 'no-leader' }
-  const isProductionDownHere = isProduction && downIn(incidents).length > 0
+  const localDown = downIn(incidents).length
+  const isProductionDownHere = isProduction && localDown + sharedDown.length > 0
   if (productionDown.length > 0 && !isProductionDownHere)
     return { kind: 'production-outage', count: productionDown.length }
   const count = servers.filter(isLost).length
@@ -126,9 +133,9 @@ function kindOf(
     (each) =>
       !each.hasSpread && failureOf(each)?.kind === 'node' && servers.some(({ name }) => name === each.name),
   )
+  if (sharedDown.length > 0 && localDown === 0) return { kind: 'shared-down', count: sharedDown.length }
   if (count > 0 && onlyServers) return { kind: 'servers-down', count }
-  if (downElsewhere.length > 0 && !incidents.some(({ isOutage }) => isOutage))
-    return { kind: 'outage-elsewhere', count: downElsewhere.length }
+  if (downElsewhere.length > 0 && !hasOutage) return { kind: 'outage-elsewhere', count: downElsewhere.length }
   if (incidents.length > 0) return { kind: 'failures' }
   return hidden && { kind: `${hidden}-hidden` }
 }

@@ -61,7 +61,7 @@ export const inNamespace = (link: string, ns = namedNamespace()): string =>
 /** A view by its path below `root`. */
 export const viewLink = (path = '', ns?: string) => inNamespace(inDatacenter(`${root}${path}`), ns)
 
-export const serviceLink = (name: string) => itemLink('services', name)
+export const serviceLink = (name: string, ns?: string) => itemLink('services', name, ns)
 
 export const nodeLink = (name: string) => itemLink('nodes', name)
 
@@ -71,10 +71,10 @@ export const peerLink = (name: string, ns?: string) => viewLink(`peers/${encodeU
 export const importLink = (peer: string, name: string) => itemLink(`peers/${encodeURIComponent(peer)}`, name)
 
 /** Browsers remove `.` and `..` from URLs, so these names lead to the list. */
-const itemLink = (list: string, name: string) =>
+const itemLink = (list: string, name: string, ns?: string) =>
   /^\.\.?$/.test(name)
-    ? withParameters(viewLink(list), { search: name })
-    : viewLink(`${list}/${encodeURIComponent(name)}`)
+    ? withParameters(viewLink(list, ns), { search: name })
+    : viewLink(`${list}/${encodeURIComponent(name)}`, ns)
 
 /** A key, or a folder if it ends with a slash. */
 export const keyLink = (key: string) => viewLink(`kv/${encodeKey(key)}`)

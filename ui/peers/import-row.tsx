@@ -3,6 +3,7 @@ import type { ComponentChildren } from 'preact'
 import type { ImportSummary } from '../api.d.ts'
 import { HealthyShare } from '../catalog/service-health.tsx'
 import { facts } from '../history/names.tsx'
+import { NamespaceLabel } from '../namespaces/label.tsx'
 import { HealthBar } from '../parts/health.tsx'
 import { say, sentence, verbatim } from '../parts/language.tsx'
 import { RowMark } from '../parts/states.tsx'
@@ -34,7 +35,7 @@ export function ImportRow({ service, href, isAmongLocal }: RowProps): ComponentC
         <ImportMark service={service} />
         <span class="name">
           <b>{verbatim(name)}</b>
-          {isAmongLocal && <span class="kind">{sentence('sharedFrom', { peer: peer.Name })}</span>}
+          {isAmongLocal && <SharedFrom peer={peer} />}
         </span>
         <span class="amount">
           {isAwaited ? say('awaitingImport') : <ImportHealth counts={service.Instances} state={peer.State} />}
@@ -44,6 +45,13 @@ export function ImportRow({ service, href, isAmongLocal }: RowProps): ComponentC
         </span>
       </a>
     </li>
+  )
+}
+
+function SharedFrom({ peer: { Name: peer, Namespace: name } }: Pick<Imported, 'peer'>): ComponentChildren {
+  if (!name) return <span class="kind">{sentence('sharedFrom', { peer })}</span>
+  return (
+    <span class="origin">{sentence('sharedFromNamespace', { name: <NamespaceLabel name={name} /> })}</span>
   )
 }
 

@@ -18,13 +18,14 @@ import { isInDoubt, shownState, stateOfChecks } from '../parts/vocabulary.ts'
 import { isLastKnown } from './imports.ts'
 import { LastKnownNotice } from './peer.tsx'
 import { Unreadable } from './peerings.tsx'
+import { ServiceIn } from './source.tsx'
 import { peersIn, usePeerSummaries } from './summaries.ts'
 
 interface Props {
   readonly peer: string
   readonly name: string
   /** The page is that of a shared name, among the local services. */
-  readonly isShared?: boolean
+  readonly isShared?: boolean | undefined
 }
 
 export function ImportedService({ peer, name, isShared }: Props): ComponentChildren {
@@ -38,6 +39,7 @@ export function ImportedService({ peer, name, isShared }: Props): ComponentChild
   // Until the state of the peer is known, the health of its instances might be months old.
   const found = (summary && instances.value) ?? []
   const isOutdated = summary !== undefined && isLastKnown(summary.State)
+  const namespace = summary?.Namespace
   const ofPeer = [[say('peers'), viewLink('peers')] as const, [verbatim(peer), peerLink(peer)] as const]
   return (
     <>
@@ -52,9 +54,9 @@ export function ImportedService({ peer, name, isShared }: Props): ComponentChild
       >
         {found.length > 1 && <SearchField label={say('searchInstances')} />}
       </Heading>
-      <p class="source">
-        {sentence(isShared ? 'sharedNameOf' : 'importedFrom', { peer: link(peerLink(peer), peer) })}
-      </p>
+      {summaries.status !== 'pending' && (
+        <p class="source">{sourceOf({ peer, name, isShared }, namespace)}</p>
+      )}
       {shared?.Awaited ? (
         <p class="empty">{say('awaitingImport')}</p>
       ) : (
@@ -73,11 +75,19 @@ export function ImportedService({ peer, name, isShared }: Props): ComponentChild
       )}
       {instances.status === 'ok' && instances.value?.length === 0 && (
         <Absence responses={[instances]} hidden={sentence('instancesHidden', { name })}>
-          <p class="empty">{say('noImportedInstances')}</p>
+          <p class="empty">{say(namespace ? 'noSharedInstances' : 'noImportedInstances')}</p>
         </Absence>
       )}
     </>
   )
+}
+
+function sourceOf({ peer, name, isShared }: Props, namespace: string | undefined): ComponentChildren {
+  if (!namespace)
+    return sentence(isShared ? 'sharedNameOf' : 'importedFrom', { peer: link(peerLink(peer), peer) })
+  return sentence(isShared ? 'sharedNameOfNamespace' : 'importedFromNamespace', {
+    name: <ServiceIn namespace={namespace} service={name} />,
+  })
 }
 
 const keyOf = ({ Node, Service }: Instance): string => `${Service.ID} ${Node.Node}`

@@ -6,7 +6,7 @@ export type PeerState = PeerSummary['State']
 
 /** An imported service, with the peer that it comes from. */
 export type Imported<Summary extends ImportSummary = ImportSummary> = Summary & {
-  readonly peer: Pick<PeerSummary, 'Name' | 'State'>
+  readonly peer: Pick<PeerSummary, 'Name' | 'Namespace' | 'State'>
 }
 
 /** Imports never expire, so without a stream they keep whatever health they had last. */
@@ -24,9 +24,11 @@ export function stateOfImport({ Instances, Awaited }: ImportSummary): State {
 }
 
 export const sharedNamesOf = (peers: readonly PeerSummary[]): readonly Imported<SharedName>[] =>
-  peers.flatMap(({ Name, State, SharedNames }) =>
-    SharedNames.map((each) => ({ ...each, peer: { Name, State } })),
-  )
+  peers.flatMap(({ SharedNames, ...peer }) => SharedNames.map((each) => ({ ...each, peer })))
+
+/** No lookup of these finds an instance. */
+export const sharedNamesDown = (peers: readonly PeerSummary[]): readonly Imported<SharedName>[] =>
+  sharedNamesOf(peers).filter((each) => stateOfImport(each) === 'down')
 
 /** No lookup returns the local instances of a shared name, so its row replaces theirs. */
 export function withSharedNames<Local extends { readonly Name: string }>(

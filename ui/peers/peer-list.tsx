@@ -2,10 +2,11 @@
 import type { ComponentChildren } from 'preact'
 import type { PeerSummary, Peering } from '../api.d.ts'
 import { facts } from '../history/names.tsx'
+import { NamespaceLabel } from '../namespaces/label.tsx'
 import { command, peerLink } from '../parts/addresses.ts'
 import { SearchField } from '../parts/filters.tsx'
 import { Heading } from '../parts/heading.tsx'
-import { say, verbatim, written } from '../parts/language.tsx'
+import { say, sentence, verbatim, written } from '../parts/language.tsx'
 import { Listing } from '../parts/listing.tsx'
 import { useTitle } from '../parts/navigation.ts'
 import { StateMark } from '../parts/states.tsx'
@@ -18,7 +19,7 @@ export function PeerList(): ComponentChildren {
   useTitle(say('peers'))
   const peerings = usePeerings()
   const summaries = usePeerSummaries({ totals: true })
-  const totals = new Map(peersIn(summaries).map(({ Name, Totals }) => [Name, Totals]))
+  const byName = new Map(peersIn(summaries).map((each) => [each.Name, each]))
   const all = (peerings.status !== 'denied' && peerings.value) || []
   return (
     <>
@@ -39,7 +40,7 @@ export function PeerList(): ComponentChildren {
           textOf={textOf}
           statusOf={({ State }) => stateOfPeer(State)}
           row={(peering) => (
-            <PeerRow key={peering.Name} peering={peering} totals={totals.get(peering.Name)} />
+            <PeerRow key={peering.Name} peering={peering} summary={byName.get(peering.Name)} />
           )}
         />
       )}
@@ -62,12 +63,13 @@ const textOf = ({ Name, Remote, SharedNames, StreamStatus }: Peering): string =>
 
 function PeerRow({
   peering,
-  totals,
+  summary,
 }: {
   peering: Peering
-  totals: PeerSummary['Totals']
+  summary: PeerSummary | undefined
 }): ComponentChildren {
   const { Name: name, State: state, SharedNames: shared, StreamStatus: status } = peering
+  const { Totals: totals, Namespace: namespace } = summary ?? {}
   const exported = status.ExportedServices ?? []
   return (
     <li>
@@ -75,6 +77,11 @@ function PeerRow({
         <StateMark state={stateOfPeer(state)} label="" />
         <span class="name">
           <b>{verbatim(name)}</b>
+          {namespace && (
+            <span class="origin">
+              {sentence('peerIsNamespace', { name: <NamespaceLabel name={namespace} /> })}
+            </span>
+          )}
           <small>
             {facts([
               totals && say('countImports', { count: totals.Services }),

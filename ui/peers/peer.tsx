@@ -4,6 +4,7 @@ import { useMemo } from 'preact/hooks'
 import type { PeerSummary, Peering } from '../api.d.ts'
 import type { Live } from '../data/live.ts'
 import { link } from '../history/names.tsx'
+import { NamespaceLabel } from '../namespaces/label.tsx'
 import { importLink, serviceLink, viewLink } from '../parts/addresses.ts'
 import { SearchField } from '../parts/filters.tsx'
 import { Breadcrumbs, Heading } from '../parts/heading.tsx'
@@ -28,6 +29,9 @@ export function PeerDetail({ name }: { name: string }): ComponentChildren {
     <>
       <Breadcrumbs steps={[[say('peers'), viewLink('peers')]]} />
       <Heading title={verbatim(name)} />
+      {summary?.Namespace && (
+        <p class="source">{sentence('peerLeadsTo', { name: <NamespaceLabel name={summary.Namespace} /> })}</p>
+      )}
       <Unreadable responses={[peerings, summaries]} />
       {!peering && peerings.status === 'ok' && <p class="empty">{sentence('noSuchPeer', { name })}</p>}
       {peering && <StateCard peering={peering} />}
@@ -41,9 +45,14 @@ export function PeerDetail({ name }: { name: string }): ComponentChildren {
 function StateCard({ peering }: { peering: Peering }): ComponentChildren {
   const { State: state, StateSince: since, Remote: remote, StreamStatus: status } = peering
   const error = errorOf(peering)
+  // A side that only exports receives nothing but heartbeats.
+  const heardAt = [status.LastReceive, status.LastHeartbeat]
+    .filter((at) => typeof at === 'string')
+    .toSorted()
+    .at(-1)
   const labels = [
     [say('peerSince'), dateOf(new Date(since))],
-    [say('peerLastMessage'), status.LastReceive && dateOf(new Date(status.LastReceive))],
+    [say('peerLastMessage'), heardAt && dateOf(new Date(heardAt))],
     [say('peerDatacenter'), verbatim(remote.Datacenter)],
   ] as const
   return (

@@ -185,6 +185,8 @@ const importFields = {
 }
 const peerSummary = model('PeerSummary', 'A peering with the health of its imports.', {
   Name: 'Our name for the peer.',
+  'Namespace?':
+    'The namespace behind it, if that is in this datacenter. Unless `Name` has it, it needs `peering:read`.',
   State: choice(
     ['PENDING', 'ESTABLISHING', 'ACTIVE', 'FAILING', 'TERMINATED'],
     'Unless it is `ACTIVE`, the counts are the last known ones.',
@@ -288,7 +290,11 @@ export const webUi: Topic = {
             FailingServices: integer('Those that are gone, down, flapping or degraded.'),
             DownServices: integer('Those of them without a healthy instance.'),
             Failing: list(
-              object({ Name: 'The service.', State: choice(serviceStates, 'Its state.') }),
+              object({
+                Name: 'The service.',
+                State: choice(serviceStates, 'Its state.'),
+                'Shared?': flag('It is a shared name. Those count only while they are down.'),
+              }),
               'The five most urgent.',
             ),
             FailingNodes: integer('Nodes that fail or flap, unless they are in maintenance.'),

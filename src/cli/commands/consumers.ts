@@ -61,7 +61,8 @@ const cells: Readonly<Record<string, (consumer: Consumer) => string | undefined>
   Prefix: ({ Prefix }) => (Prefix === '' ? '(all keys)' : Prefix),
   Token: ({ AccessorID }) => AccessorID,
   Index: ({ Index, UpToDate }) => Index?.toString().concat(UpToDate ? '' : ' (outdated)'),
-  'Last seen': ({ LastSeen, Watching }) => (Watching ? 'watching now' : LastSeen),
+  'Last seen': ({ LastSeen, Watching, Peer }) =>
+    Watching ? 'watching now' : Peer ? 'not connected' : LastSeen,
 }
 
 /** Leaves out columns that would be empty. */

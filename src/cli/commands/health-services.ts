@@ -77,7 +77,11 @@ function failuresElsewhere(own: string, all: readonly NamespaceSummary[]): reado
   return all
     .filter(({ Name, FailingServices }) => Name !== own && FailingServices > 0)
     .map(({ Name, FailingServices, Failing }) => {
-      const worst = outputLine(Failing.map((each) => `${each.Name} is ${each.State}`).join(', '))
+      const worst = outputLine(
+        Failing.map((each) => `${each.Shared ? 'the shared name ' : ''}${each.Name} is ${each.State}`).join(
+          ', ',
+        ),
+      )
       return `Namespace ${Name} has ${counted(FailingServices, 'failing service')} (${worst}); see -namespace=${Name}`
     })
 }

@@ -11,9 +11,11 @@ import { maintenanceCheckId } from '../../base/rules/check-ids.ts'
 import type { Steps } from '../../base/steps.ts'
 import type { Authorizer } from '../../ports/access.ts'
 import type { CheckRecord, StateReader } from '../../state/index.ts'
+import { foldCase } from '../../state/topics.ts'
 import { isFlapping, momentaryState, serviceState, serviceStates } from '../history/states.ts'
 import type { ServiceState } from '../history/states.ts'
 import { historyTimelines } from '../history/tables.ts'
+import { PeerSummaries } from './peer-summaries.ts'
 
 export interface NamespaceHealth {
   /** The counts of 0 say nothing about its health. Set by the rights, whether or not any service exists. */
@@ -21,7 +23,7 @@ export interface NamespaceHealth {
   readonly Services: number
   readonly FailingServices: number
   readonly DownServices: number
-  readonly Failing: readonly { readonly Name: string; readonly State: ServiceState }[]
+  readonly Failing: readonly { readonly Name: string; readonly State: ServiceState; readonly Shared?: true }[]
   readonly FailingNodes: number
 }
 
@@ -29,6 +31,7 @@ interface Service {
   readonly name: string
   readonly state: ServiceState
   readonly isDown: boolean
+  readonly isShared?: boolean
 }
 
 interface Findings {
@@ -46,7 +49,10 @@ export function* healthOf(state: StateReader, viewer: Authorizer | undefined): S
   const timelines = state.store(historyTimelines).current()
   const hasHistory = timelines.nodes().length > 0 || timelines.goneServices().length > 0
   const find = hasHistory && (!viewer || seesNodeTotals(viewer)) ? inHistory : inCatalog
-  const { services, failingNodes } = yield* find(state, viewer)
+  const { services: local, failingNodes } = yield* find(state, viewer)
+  const shared = yield* sharedNamesDown(state, viewer)
+  const replaced = new Set(shared.map(({ name }) => foldCase(name)))
+  const services = [...local.filter(({ name }) => !replaced.has(foldCase(name))), ...shared]
   const failing = services
     .filter((each) => failures.has(each.state))
     .sort((a, b) => urgency(a) - urgency(b) || compareText(a.name, b.name))
@@ -56,9 +62,22 @@ export function* healthOf(state: StateReader, viewer: Authorizer | undefined): S
     Services: services.length,
     FailingServices: failing.length,
     DownServices: failing.filter(({ isDown }) => isDown).length,
-    Failing: failing.slice(0, namedMax).map((each) => ({ Name: each.name, State: each.state })),
+    Failing: failing.slice(0, namedMax).map((each) => ({
+      Name: each.name,
+      State: each.state,
+      ...(each.isShared && { Shared: true as const }),
+    })),
     FailingNodes: failingNodes,
   }
+}
+
+/** The source reports its own failures. But a shared name that no lookup can answer is an outage here too. */
+function* sharedNamesDown(state: StateReader, viewer: Authorizer | undefined): Steps<readonly Service[]> {
+  const peers = yield* new PeerSummaries(state, viewer).list({ hasTotals: false, importsOf: undefined })
+  return peers
+    .flatMap(({ SharedNames }) => SharedNames)
+    .filter(({ Awaited, Instances }) => !Awaited && Instances.passing + Instances.warning === 0)
+    .map(({ Name }) => ({ name: Name, state: 'down', isDown: true, isShared: true }))
 }
 
 function* inHistory(state: StateReader, viewer: Authorizer | undefined): Steps<Findings> {

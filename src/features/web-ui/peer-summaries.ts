@@ -22,6 +22,7 @@ interface SharedName extends ImportSummary {
 
 export interface PeerSummary {
   readonly Name: string
+  readonly Namespace?: string
   readonly State: Peering['state']
   readonly SharedNames: readonly SharedName[]
   readonly Totals?: { readonly Services: number; readonly Instances: Counts }
@@ -69,6 +70,7 @@ export class PeerSummaries {
       if (!isKnown && !this.#may((viewer) => viewer.allows('peering', 'read', ''))) continue
       found.push({
         Name: name,
+        ...(this.#seesNamespaceOf(peering) && { Namespace: peering.pairedNamespace }),
         State: peering.state,
         SharedNames: shared,
         ...(hasTotals && { Totals: { Services: imports.length, Instances: sumOf(imports) } }),
@@ -76,6 +78,12 @@ export class PeerSummaries {
       })
     }
     return found
+  }
+
+  /** `services share` names a peering after the other namespace, so then the name is no secret. */
+  #seesNamespaceOf({ name, pairedNamespace }: Peering): boolean {
+    if (pairedNamespace === '') return false
+    return name === `ns-${pairedNamespace}` || (this.#viewer?.allows('peering', 'read', '') ?? true)
   }
 
   #may(allows: (viewer: Authorizer) => boolean): boolean {

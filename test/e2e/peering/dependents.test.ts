@@ -72,6 +72,7 @@ test('so they do for the entry exported-services, and for a peer that has yet to
   const [row] = (await ask('GET /v1/catalog/consumers/ledger')).json
   expect(row).toMatchObject({ Via: 'export', Peer: 'east', Watching: false })
   expect(row).not.toHaveProperty('PeerNamespace')
+  expect(await output('catalog consumers ledger')).toMatch(/\neast +export +not connected\n/)
 })
 
 test('a token learns only what it may read, and is never told that there are no consumers', async () => {

@@ -30,7 +30,7 @@ async function world() {
   )
   const get = (query: string, token = 'root') =>
     ask(api, `GET /v1/internal/ui/peers?${query}`, { headers: { 'x-consul-token': token } })
-  return { peers, get }
+  return { api, peers, get }
 }
 
 test('a datacenter without peerings has an empty list', async () => {
@@ -78,4 +78,30 @@ test.for([
   const { json, headers } = await (await world()).get(query, token)
   expect(json).toMatchObject(expected)
   expect(headers['X-Consul-Results-Filtered-By-Acls']).toBe('true')
+})
+
+test.for([
+  ['east', 'root', 'infra'],
+  ['east', 'mail', undefined],
+  ['ns-infra', 'mail', 'infra'],
+] as const)('behind the peer %s, the token %s sees the namespace %s', async ([name, token, expected]) => {
+  const { peers, get } = await world()
+  await peers.delete('east')
+  await peers.create(name, { pairedNamespace: 'infra', sharedNames: ['mail'] })
+  await peers.put(imported('Mail', 1, { peer: name }))
+  const [summary] = (await get('', token)).json as { Name: string; Namespace?: string }[]
+  expect([summary?.Name, summary?.Namespace]).toEqual([name, expected])
+})
+
+test('the summary of a namespace counts a shared name only while it is down, in place of its local instances', async () => {
+  const { api, peers } = await world()
+  const summary = async (token = 'root') =>
+    (await ask(api, 'GET /v1/internal/ui/namespaces', { headers: { 'x-consul-token': token } })).json
+  expect(await summary()).toMatchObject([{ Services: 1, DownServices: 0 }])
+  await peers.remove(imported('Mail', 1))
+  const Failing = [{ Name: 'Mail', State: 'down', Shared: true }]
+  expect(await summary()).toMatchObject([{ Services: 1, DownServices: 1, Failing }])
+  expect(await summary('db')).toMatchObject([{ DownServices: 0, Failing: [] }])
+  await peers.update('east', { awaited: ['mail'] })
+  expect(await summary()).toMatchObject([{ DownServices: 0 }])
 })

@@ -35,6 +35,27 @@ export const texts = {
   importedFrom: 'Imported from the peer {peer}. Only the peer can change these instances.',
   sharedNameOf:
     'A shared name: lookups return the instances of the peer {peer}, and only the peer can change them.',
+  sharedFromNamespace: 'from the namespace {name}',
+  sharedNameOfNamespace:
+    'Shared from the namespace {name}. Lookups return its instances, which can be changed only there.',
+  importedFromNamespace: 'Imported from the namespace {name}. These instances can be changed only there.',
+  noSharedInstances: 'That namespace provides no instance of this service. Check the service there.',
+  peerIsNamespace: 'the namespace {name}',
+  peerLeadsTo: 'This peer is the namespace {name}',
+  sharedWith: { one: 'Shared with the namespace {names}', other: 'Shared with {count} namespaces: {names}' },
+  exportedToNamespaces: {
+    one: 'Exported to the namespace {names}',
+    other: 'Exported to {count} namespaces: {names}',
+  },
+  exportedToPeers: { one: 'Exported to the peer {names}', other: 'Exported to {count} peers: {names}' },
+  receiver: 'Namespace or peer',
+  viaShare: 'a shared name',
+  viaExport: 'an export',
+  consumersMayBeHidden: 'There may be consumers that you cannot see. Shares and exports need peering:read.',
+  sharedNamesDown: {
+    one: 'This name is shared, and its source provides no healthy instance.',
+    other: 'These names are shared, and their source provides no healthy instance.',
+  },
   localHidden: { one: '1 local instance is hidden', other: '{count} local instances are hidden' },
   localHiddenOn:
     'No lookup returns the instances of this name on {nodes}. Rename them, or stop sharing the name.',
