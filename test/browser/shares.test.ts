@@ -93,6 +93,30 @@ test('a shared name without instances is an outage, also as seen from other name
   expect(await command('health services -namespace=dev')).toContain('the shared name ledger is down')
 })
 
+test("a listed name has one row, and the source's checks are not those of a local node", async () => {
+  const register = (namespace: string, Status: string) =>
+    agent.put(`/ns/${namespace}/v1/catalog/register`, {
+      Node: 'n',
+      Address: '10.0.0.1',
+      Service: { Service: 'mail' },
+      Check: { Name: `disk of ${namespace}`, Status },
+    })
+  await command('services share -name=mail -from=prod -to=dev -listed')
+  await register('prod', 'warning')
+  await register('dev', 'passing')
+  await eventually(
+    'the list has the imported check',
+    async () => (await agent.get<object[]>('/ns/dev/v1/health/state/warning')).length,
+  )
+  await open('services?ns=dev')
+  await page.getByRole('link', { name: /mail.*1 local instance is hidden/ }).waitFor()
+  expect(await page.getByRole('link', { name: /mail/ }).count()).toBe(1)
+  await open('?ns=dev')
+  await page.getByRole('link', { name: /^Nodes 1.*1 passing/ }).waitFor()
+  await open('nodes/n?ns=dev')
+  await page.getByRole('link', { name: 'mail' }).first().waitFor()
+})
+
 test('these views fit a phone, and are accessible', async () => {
   await page.setViewportSize({ width: 360, height: 800 })
   for (const view of [
