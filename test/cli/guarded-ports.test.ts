@@ -7,6 +7,7 @@ import { silentMetrics } from '../../src/base/metrics.ts'
 import { fixedPort, openPort, type PortRule } from '../../src/base/rules/namespace.ts'
 import { AgentApi } from '../../src/cli/agent-api.ts'
 import { listClusterServices } from '../../src/cli/backup/cluster-services.ts'
+import { marksLostBy } from '../../src/cli/backup/production-marks.ts'
 import { Refusals } from '../../src/namespaces/agent/refusals.ts'
 import { selectNamespace } from '../../src/namespaces/api/select.ts'
 import type { ClassifiedHandler } from '../../src/ports/route.ts'
@@ -34,7 +35,8 @@ async function portOf(first: Kind, later = first) {
   const answer: ClassifiedHandler = async ({ namespace = 'default', path }) => {
     served.push(`${namespace} ${path}`)
     if (/connect|session/.test(path)) return textReply(500, 'No cluster leader')
-    if (path === '/v1/namespaces') return jsonReply([{ Name: 'default' }, { Name: 'dev' }, { Name: 'prod' }])
+    if (path === '/v1/namespaces')
+      return jsonReply([{ Name: 'default' }, { Name: 'dev' }, { Name: 'prod', Production: true }])
     return jsonReply(path === '/v1/agent/self' ? { Config: { NodeName: 'n' } } : [])
   }
   const handler: ClassifiedHandler = (request) =>
@@ -152,8 +154,9 @@ test('a fixed port lists only its namespace, except to our commands', async () =
   expect(JSON.parse((await run('namespace list -format=json')).stdout)).toHaveLength(3)
 })
 
-test('at a fixed port, a restore does not take the cluster services of default for all', async () => {
+test('at a fixed port, a restore does not take default for all namespaces', async () => {
   const { address } = await portOf('fixed to default')
   const api = new AgentApi({ flags: { 'http-addr': address }, environment: {}, errorPrefix: '' })
   expect(await listClusterServices(api)).toBeUndefined()
+  expect(await marksLostBy([{ name: 'prod' }], api)).toEqual(['prod'])
 })

@@ -15,11 +15,13 @@ interface Listed {
 
 /** The namespaces that a restore of `saved` keeps, but without their mark. `api` is in `default`. */
 export async function marksLostBy(saved: readonly Saved[], api: AgentApi): Promise<string[]> {
-  const all = await api.get<readonly Listed[]>('/v1/namespaces', { stale: true }).catch((error: unknown) => {
-    // Consul lacks the endpoint, and a cluster that cannot list its namespaces must still be restorable.
-    if (error instanceof CliError) return []
-    throw error
-  })
+  const all = await api
+    .observe<readonly Listed[]>('/v1/namespaces', { stale: true })
+    .catch((error: unknown) => {
+      // Consul lacks the endpoint, and a cluster that cannot list its namespaces must still be restorable.
+      if (error instanceof CliError) return []
+      throw error
+    })
   const isUnmarked = (name: string): boolean => {
     const record = saved.find((each) => each.name === name)
     return record ? !record.isProduction : name === defaultNamespace
