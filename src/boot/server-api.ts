@@ -44,7 +44,10 @@ export function serverApiOpener(parts: Parts): ServerParts<ApiOfAll>['openApi'] 
       {
         registryParts,
         config,
-        openApi: (registry, namespaces, inside) => openApi(parts, { registry, namespaces, inside }),
+        openApi: (registry, namespaces, inside) =>
+          inside
+            ? openNamespaceApi(parts, { registry, namespaces }, inside)
+            : openDefaultApi(parts, { registry, namespaces }),
         openScope,
         onFatal: lifecycle.onFatal,
       },
@@ -71,46 +74,69 @@ export function serverApiOpener(parts: Parts): ServerParts<ApiOfAll>['openApi'] 
   }
 }
 
-interface Place extends Pick<ServerPorts, 'registry' | 'namespaces'> {
-  /** Undefined in `default`. */
-  readonly inside: { readonly scope: Scope; readonly root: ApiOfOne } | undefined
-}
+type Place = Pick<ServerPorts, 'registry' | 'namespaces'>
 
-/** Access control and notifications are opened in `default`, and the other namespaces use those. */
-async function openApi(
-  { basics, tokens, serverFeatures }: Parts,
-  { registry, namespaces, inside }: Place,
-): Promise<ApiOfOne> {
-  const { config } = basics
-  const { tools, conditions } = inside?.scope ?? basics
-  const replication = new Replication({ registry, tokens, tools }, config.primaryDatacenter)
-  conditions.add(() => replication.conditions())
-  const replicator = config.primaryDatacenter === config.datacenter ? undefined : replication
-  const callerOf: ServerPorts['callerOf'] = async (secret) => control?.callers.of(secret)
-  const ports: ServerPorts = { config, tools, conditions, registry, namespaces, tokens, replicator, callerOf }
-
-  const acl =
-    tokens && !inside
-      ? (await import('../features/acl/on-server.ts')).openServerAccess(ports, tokens)
-      : undefined
-  const control = inside?.root.control ? controlIn(inside.root.control, inside.scope.namespace) : acl?.control
+/** Access control and notifications are opened here, once for all namespaces. */
+async function openDefaultApi({ basics, tokens, serverFeatures }: Parts, place: Place): Promise<ApiOfOne> {
+  const { ports, replication } = portsOf(basics, { ...place, tokens, scope: basics }, () => control)
+  const acl = tokens && (await import('../features/acl/on-server.ts')).openServerAccess(ports, tokens)
+  const control: Role['control'] = acl?.control
   const consumers = openServerConsumers(ports, control?.callers)
-  const declared = await openFeatures(inside ? serverFeatures.inOthers : serverFeatures.inDefault, ports)
-  const notifications = inside?.root.notifications ?? openNotifications(ports)
-  const alerts = inside ? notifications.inNamespace(ports) : notifications
-  const used = [...(acl ? [acl] : []), consumers, ...declared, alerts]
+  const declared = await openFeatures(serverFeatures.inDefault, ports)
+  const notifications = openNotifications(ports)
+  const used = [...(acl ? [acl] : []), consumers, ...declared, notifications]
   return {
     notifications,
     control,
-    features: [
-      ...used.map(({ agentHandlers }) => ({ handlers: agentHandlers })),
-      { reconfigure: inside ? undefined : notifications.reconfigure },
-    ],
+    features: [...agentPartsOf(used), { reconfigure: notifications.reconfigure }],
     tasks: [...used, replication],
     fromAgents: consumers.fromAgents,
     handler: registryApi(basics, ports, control, used),
   }
 }
+
+async function openNamespaceApi(
+  { basics, tokens, serverFeatures }: Parts,
+  place: Place,
+  { scope, root }: { readonly scope: Scope; readonly root: ApiOfOne },
+): Promise<ApiOfOne> {
+  const control = root.control && controlIn(root.control, scope.namespace)
+  const { ports, replication } = portsOf(basics, { ...place, tokens, scope }, () => control)
+  const consumers = openServerConsumers(ports, control?.callers)
+  const declared = await openFeatures(serverFeatures.inOthers, ports)
+  const used = [consumers, ...declared, root.notifications.inNamespace(ports)]
+  return {
+    notifications: root.notifications,
+    control,
+    features: agentPartsOf(used),
+    tasks: [...used, replication],
+    fromAgents: consumers.fromAgents,
+    handler: registryApi(basics, ports, control, used),
+  }
+}
+
+interface Surroundings extends Place, Pick<Parts, 'tokens'> {
+  readonly scope: Pick<Scope, 'tools' | 'conditions'>
+}
+
+/** `controlOf` is called for each request, because access control is opened on these ports. */
+function portsOf(
+  { config }: Basics,
+  { registry, namespaces, tokens, scope: { tools, conditions } }: Surroundings,
+  controlOf: () => Role['control'],
+): { readonly ports: ServerPorts; readonly replication: Replication } {
+  const replication = new Replication({ registry, tokens, tools }, config.primaryDatacenter)
+  conditions.add(() => replication.conditions())
+  const replicator = config.primaryDatacenter === config.datacenter ? undefined : replication
+  const callerOf: ServerPorts['callerOf'] = async (secret) => controlOf()?.callers.of(secret)
+  return {
+    ports: { config, tools, conditions, registry, namespaces, tokens, replicator, callerOf },
+    replication,
+  }
+}
+
+const agentPartsOf = (used: readonly FeatureOnServer[]): Role['features'] =>
+  used.map(({ agentHandlers }) => ({ handlers: agentHandlers }))
 
 function registryApi(
   { config, routes }: Basics,
