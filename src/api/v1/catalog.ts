@@ -1,4 +1,4 @@
-import { agentIn, isAgentsNode } from '../../state/catalog/agent-nodes.ts'
+import { agentIn, namespacesOfAgent } from '../../state/catalog/agent-nodes.ts'
 import { withNamespace } from '../../consul-json/namespace.ts'
 import { noteAllBelow, noteInstances, noteName } from '../../access/read-scopes.ts'
 import { listedInHeader } from '../../ports/agent-sync.ts'
@@ -188,10 +188,8 @@ function withListedIn(
   { rest: node, rights }: Call,
   reply: ApiReply,
 ): ApiReply {
-  const agent = agentIn(registry.state.catalog, node)
-  const names = [...namespaces.others()].flatMap(([name, { state }]) =>
-    isAgentsNode(state.catalog, node, agent) ? name : [],
-  )
+  const catalogs = Array.from(namespaces.others(), ([name, { state }]) => [name, state.catalog] as const)
+  const names = namespacesOfAgent(catalogs, node, agentIn(registry.state.catalog, node))
   if (names.length === 0 || !rights.allows('node', 'write', node)) return reply
   return { ...reply, headers: { ...reply.headers, [listedInHeader]: names.join() } }
 }

@@ -31,3 +31,14 @@ export const agentIn = (root: Nodes, name: string): AgentIdentity | undefined =>
 /** Whether the catalog has a node of this name that is unrelated to any agent. */
 export const isExternalNode = (catalog: Nodes, name: string, root: Nodes): boolean =>
   catalog.nodeRecord(name) !== undefined && !isAgentsNode(catalog, name, agentIn(root, name))
+
+/** The names of those namespaces in which this agent has a node. */
+export function namespacesOfAgent(
+  catalogs: Iterable<readonly [namespace: string, catalog: Nodes]>,
+  name: string,
+  agent: AgentIdentity | undefined,
+): readonly string[] {
+  return [...catalogs].flatMap(([namespace, catalog]) =>
+    isAgentsNode(catalog, name, agent) ? namespace : [],
+  )
+}

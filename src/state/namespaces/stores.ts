@@ -6,7 +6,7 @@ import { shareAmong } from '../../base/rules/namespace.ts'
 import { counted } from '../../base/counted.ts'
 import { Listeners } from '../../base/listeners.ts'
 import type { Author, Command, CommandResult, Schema, StateStore, StateUsage, Table } from '../index.ts'
-import { isAgentsNode, type AgentIdentity } from '../catalog/agent-nodes.ts'
+import { namespacesOfAgent, type AgentIdentity } from '../catalog/agent-nodes.ts'
 import { StateHash } from '../state-hash.ts'
 import type { StagedRestore } from '../store.ts'
 import { nameOnEnvelope } from './envelope.ts'
@@ -115,9 +115,8 @@ export class Stores {
 
   /** The names of the other namespaces in which this agent has a node. */
   withAgent(node: string, agent: AgentIdentity): readonly string[] {
-    return [...this.#others.values()]
-      .filter(({ catalog }) => isAgentsNode(catalog, node, agent))
-      .map(({ name }) => name)
+    const catalogs = Array.from(this.#others, ([name, { catalog }]) => [name, catalog] as const)
+    return namespacesOfAgent(catalogs, node, agent)
   }
 
   snapshot(): Iterable<Buffer> {
