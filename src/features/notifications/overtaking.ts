@@ -16,9 +16,14 @@ const alertKeys = ({ changes, alerts }: Message): string[] => [
   ...(alerts?.resolves ?? []),
 ]
 
-const namespacesOf = ({ changes }: Pick<Message, 'changes'>): (string | undefined)[] => [
-  ...new Set(changes.map(({ namespace }) => namespace)),
-]
+const namespacesByChanges = new WeakMap<Message['changes'], readonly (string | undefined)[]>()
+
+/** Kept for each message, because every delivery asks for the whole queue, which may hold 20,000 changes. */
+function namespacesOf({ changes }: Pick<Message, 'changes'>): readonly (string | undefined)[] {
+  const names = namespacesByChanges.get(changes) ?? [...new Set(changes.map(({ namespace }) => namespace))]
+  namespacesByChanges.set(changes, names)
+  return names
+}
 
 /** How many of the queued messages are about each namespace. */
 function backlogsOf(queue: readonly Message[]): ReadonlyMap<string | undefined, number> {
