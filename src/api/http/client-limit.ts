@@ -3,6 +3,8 @@ import type { Clock } from '../../base/clock.ts'
 import type { Condition } from '../../base/condition.ts'
 import type { Logger } from '../../base/logger.ts'
 import { ClientConnections } from '../../base/net/client-connections.ts'
+import { RecentEvents } from '../../base/recent-events.ts'
+import { isLoopback } from '../../config/addresses.ts'
 import type { AgentConfig } from '../../config/config.ts'
 
 interface Parts {
@@ -21,8 +23,7 @@ const namedMax = 5
 const remedy = 'raise limits.http_max_conns_per_client and reload, or find the program that holds them'
 
 /** The caller of a Unix domain socket has no address. */
-const isLocal = (client: string): boolean =>
-  client === '' || client === '::1' || /^(?:::ffff:)?127\./.test(client)
+const isLocal = (client: string): boolean => client === '' || isLoopback(client)
 
 export class ClientLimit {
   readonly connections: ClientConnections = new ClientConnections(
@@ -30,8 +31,8 @@ export class ClientLimit {
     (client) => this.#noteRefusal(client),
   )
   readonly #parts: Parts
-  /** The last refusal of each of a few addresses, oldest first. */
-  readonly #refusals = new Map<string, { readonly text: string; readonly atMs: number }>()
+  /** By address. */
+  readonly #refusals = new RecentEvents({ countMax: namedMax, keptMs: reportedMs })
   #loggedAtMs = -Infinity
 
   constructor(parts: Parts) {
@@ -39,13 +40,8 @@ export class ClientLimit {
   }
 
   conditions(): readonly Condition[] {
-    const nowMs = this.#parts.clock.nowMs()
-    const recent = [...this.#refusals.values()].filter(({ atMs }) => nowMs - atMs < reportedMs)
-    if (recent.length === 0) return []
-    const clients = recent
-      .map(({ text }) => text)
-      .toSorted()
-      .join(', ')
+    const clients = this.#refusals.texts(this.#parts.clock.nowMs()).join(', ')
+    if (clients === '') return []
     return [{ code: 'client-limit-reached', message: `refused HTTP connections from ${clients}; ${remedy}` }]
   }
 
@@ -62,11 +58,10 @@ export class ClientLimit {
 
   #noteRefusal(client: string): void {
     const { clock, log } = this.#parts
-    const [from, limit, atMs] = [client || 'a local socket', this.#maxOf(client), clock.nowMs()]
-    this.#refusals.delete(client)
-    this.#refusals.set(client, { text: `${from} (limit ${limit})`, atMs })
-    const [oldest = ''] = this.#refusals.keys()
-    if (this.#refusals.size > namedMax) this.#refusals.delete(oldest)
+    const from = client || 'a local socket'
+    const limit = this.#maxOf(client)
+    const atMs = clock.nowMs()
+    this.#refusals.note(client, `${from} (limit ${limit})`, atMs)
     if (atMs - this.#loggedAtMs < reportedMs) return
     this.#loggedAtMs = atMs
     log.warn(`an address has too many HTTP connections, and is refused; ${remedy}`, { from, limit })

@@ -2,6 +2,7 @@
 import { loggableUrl } from '../../api/loggable-url.ts'
 import type { Condition } from '../../base/condition.ts'
 import type { Meter } from '../../base/metrics.ts'
+import { RecentEvents } from '../../base/recent-events.ts'
 import type { PortRule } from '../../base/rules/namespace.ts'
 import { observerHeader, type ClassifiedRequest } from '../../ports/route.ts'
 import type { Tools } from '../../ports/tools.ts'
@@ -20,7 +21,7 @@ export class Refusals {
   /** When each refusal was logged, oldest first. */
   readonly #loggedAtMs = new Map<string, number>()
   /** The last few, even if they were not logged. */
-  #latest: readonly { readonly text: string; readonly atMs: number }[] = []
+  readonly #latest = new RecentEvents({ countMax: shownMax, keptMs })
   #counter: Meter | undefined
 
   constructor(parts: Parts) {
@@ -44,26 +45,19 @@ export class Refusals {
     this.#counter ??= metrics.meter('namespace.refused')
     this.#counter.add(1)
     const request = what.replace(uuids, '$1-…').slice(0, requestLengthMax)
-    const [from, verb] = [address || 'a local socket', isTrial ? 'would refuse' : 'refused']
+    const from = address || 'a local socket'
+    const verb = isTrial ? 'would refuse' : 'refused'
     const port = kind === 'naming' ? 'a port that needs a namespace' : `the port for ${namespace}`
-    const [text, atMs] = [`${port} ${verb} ${JSON.stringify(request)} from ${from}`, clock.nowMs()]
-    this.#latest = [...this.#latest.filter((each) => each.text !== text), { text, atMs }].slice(-shownMax)
+    const text = `${port} ${verb} ${JSON.stringify(request)} from ${from}`
+    const atMs = clock.nowMs()
+    this.#latest.note(text, text, atMs)
     if (this.#takeTurnInLog(text, atMs))
       log.warn(`the namespace guard ${verb} a request at ${port}`, { request, from })
   }
 
   conditions(): readonly Condition[] {
-    const recent = this.#latest.filter(({ atMs }) => this.#parts.clock.nowMs() - atMs < keptMs)
-    if (recent.length === 0) return []
-    return [
-      {
-        code: 'namespace-refused',
-        message: recent
-          .map(({ text }) => text)
-          .toSorted()
-          .join('; '),
-      },
-    ]
+    const message = this.#latest.texts(this.#parts.clock.nowMs()).join('; ')
+    return message === '' ? [] : [{ code: 'namespace-refused', message }]
   }
 
   #takeTurnInLog(text: string, nowMs: number): boolean {
