@@ -10,6 +10,7 @@ import { RegistryError } from '../../base/failure.ts'
 import {
   defaultNamespace,
   listenerHeader,
+  namespaceHeader,
   onlyNamespaceHeader,
   onlyNamespaceOf,
   openPort,
@@ -51,22 +52,39 @@ export function selectNamespace(parts: SelectionParts, inDefault: ClassifiedHand
     const rule = request.listener ?? (request.isForProgram ? unguarded : parts.rule)
     if (rule.kind === 'open' && rule.namespace === defaultNamespace && !mayNameNamespace(request))
       return inDefault(request)
-    const isShared = isSharedRoute(request.route)
-    const answered = (isShared ? handleShared : handleSelected)(parts, rule, inDefault, request)
-    const only = onlyNamespaceOf(rule)
-    if (only === undefined) return answered
-    return answered.then((reply) => {
-      const headers: Record<string, string> = { ...reply.headers, [onlyNamespaceHeader]: only }
-      if (isShared && request.listener) headers[listenerHeader] = 'true'
-      return { ...reply, headers, body: bodyAtFixedPort(only, request, reply) }
-    })
+    const choose = isSharedRoute(request.route) ? handleShared : handleSelected
+    return choose(parts, rule, inDefault, request).then((answer) => finish(answer, rule, request))
   }
 }
 
-function report({ onRefusal }: SelectionParts, rule: PortRule, request: ClassifiedRequest): void {
+/** A reply, with the namespace outside `default` that it is about. */
+interface Answer {
+  readonly reply: ApiReply
+  readonly namespace?: string
+}
+
+/** Says which namespace has answered, and which the port serves. Every reply of a listener passes here, so it is copied once. */
+function finish({ reply, namespace }: Answer, rule: PortRule, request: ClassifiedRequest): ApiReply {
+  const only = onlyNamespaceOf(rule)
+  if (only === undefined) return namespace === undefined ? reply : withNamespaceHeader(namespace, reply)
+  const headers: Record<string, string> = { ...reply.headers, [onlyNamespaceHeader]: only }
+  if (namespace !== undefined) headers[namespaceHeader] ||= namespace
+  if (request.listener && isSharedRoute(request.route)) headers[listenerHeader] = 'true'
+  return { ...reply, headers, body: bodyAtFixedPort(only, request, reply) }
+}
+
+/** Reports the guard's error, if there is one. Returns the reply for it, except in a trial. */
+function refuse(
+  { onRefusal }: SelectionParts,
+  rule: PortRule,
+  request: ClassifiedRequest,
+  error: Error | undefined,
+): ApiReply | undefined {
+  if (!error) return undefined
   // In a trial, an HTTP thread would answer the next caller from its cache, and the counter would stand still.
   request.lease?.end()
   onRefusal(request, rule)
+  return rule.isTrial ? undefined : replyOf(error)
 }
 
 async function handleSelected(
@@ -74,22 +92,22 @@ async function handleSelected(
   rule: PortRule,
   inDefault: ClassifiedHandler,
   request: ClassifiedRequest,
-): Promise<ApiReply> {
+): Promise<Answer> {
   try {
     const { name: chosen, isImplied, body } = namedNamespace(request, rule.namespace)
-    const refusal = errorForName(rule, isImplied ? undefined : chosen)
-    if (refusal) report(parts, rule, request)
-    if (refusal && !rule.isTrial) return replyOf(refusal)
+    const refusal = refuse(parts, rule, request, errorForName(rule, isImplied ? undefined : chosen))
+    if (refusal) return { reply: refusal }
     const name = chosen ?? rule.namespace
     const rest = body === request.body ? request : { ...request, body }
-    if (name === defaultNamespace) return withPrefixInRedirect(chosen, await inDefault(withoutNames(rest)))
+    if (name === defaultNamespace)
+      return { reply: withPrefixInRedirect(chosen, await inDefault(withoutNames(rest))) }
     requireValidName(name)
     const reply = isServedInNamespaces(request.route)
       ? await parts.handle(name, withoutNames(rest, name))
       : replyOf(onlyInDefaultError(request, name))
-    return withPrefixInRedirect(chosen, withNamespaceHeader(name, reply))
+    return { reply: withPrefixInRedirect(chosen, reply), namespace: name }
   } catch (error) {
-    if (error instanceof RegistryError) return replyOf(error)
+    if (error instanceof RegistryError) return { reply: replyOf(error) }
     throw error
   }
 }
@@ -99,10 +117,16 @@ async function handleShared(
   rule: PortRule,
   inDefault: ClassifiedHandler,
   request: ClassifiedRequest,
+): Promise<Answer> {
+  const refusal = refuse(parts, rule, request, errorForSharedRoute(rule, request))
+  return { reply: refusal ?? (await answerShared(parts, inDefault, request)) }
+}
+
+async function answerShared(
+  parts: SelectionParts,
+  inDefault: ClassifiedHandler,
+  request: ClassifiedRequest,
 ): Promise<ApiReply> {
-  const refusal = errorForSharedRoute(rule, request)
-  if (refusal) report(parts, rule, request)
-  if (refusal && !rule.isTrial) return replyOf(refusal)
   const { namespaces, answeredBy } = request.route
   const rest = withoutNames(request)
   const names = new Set(namesOutsideBody(request).map(({ name }) => name))
