@@ -2,7 +2,7 @@
 import type { DnsConfig } from '../config/dns.ts'
 import type { Condition } from '../base/condition.ts'
 import { invariant } from '../base/invariant.ts'
-import { blameListener } from '../base/net/listener-failure.ts'
+import { listenerRemedy } from '../base/net/listener-remedy.ts'
 import type { Address } from '../base/net/address.ts'
 import type { DeclaredName } from './declared-name.ts'
 import { openBatch } from './sockets/batch.ts'
@@ -56,8 +56,8 @@ export async function startDns(parts: DnsParts, config: DnsConfig, datacenter: s
     responders.push(responder)
     return responder
   }
-  const serve = async (responder: Responder, address: Address): Promise<void> => {
-    const serving = { responder, log, clock: parts.clock, batch }
+  const serve = async (responder: Responder, address: Address, remedy?: string): Promise<void> => {
+    const serving = { responder, remedy, log, clock: parts.clock, batch }
     endings.push(await serveTcp(serving, address))
     const udp = new UdpHosts(serving, address)
     endings.push(() => udp.stop())
@@ -69,8 +69,7 @@ export async function startDns(parts: DnsParts, config: DnsConfig, datacenter: s
     for (const [namespace, own] of Map.groupBy(listeners, (each) => each.namespace)) {
       invariant(source.forListener, 'listeners have a source for all namespaces')
       const responder = responderFor(source.forListener(namespace))
-      for (const each of own)
-        await serve(responder, each).catch((error: unknown) => blameListener(each, error))
+      for (const each of own) await serve(responder, each, listenerRemedy(each))
     }
   } catch (error) {
     await stop()

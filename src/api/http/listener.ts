@@ -22,7 +22,8 @@ import { escapedRequest, StandInSocket } from './unescaped-target.ts'
 
 export type { ListenerParts }
 
-export type ListenerSettings = ListenAddress & ConnectionSettings
+/** `remedy` is the advice if the address is not available. */
+export type ListenerSettings = ListenAddress & ConnectionSettings & { readonly remedy?: string }
 
 export interface ConnectionSettings {
   /** Larger bodies are rejected with status 413. */

@@ -1,7 +1,7 @@
 /** Starts a listener on every address and socket that the configuration names. */
 import type { Socket } from 'node:net'
 import type { ClientConnections } from '../../base/net/client-connections.ts'
-import { blameListener } from '../../base/net/listener-failure.ts'
+import { listenerRemedy } from '../../base/net/listener-remedy.ts'
 import { listenerPort } from '../../base/rules/namespace.ts'
 import type { Shutdown } from '../../base/shutdown.ts'
 import type { AgentConfig } from '../../config/config.ts'
@@ -80,8 +80,10 @@ export async function startListeners(parts: Parts, config: Settings, shutdown: S
       clients,
       ...(protocol === 'https' && { tls, offersHttp2 }),
     }
-    const started = startListener({ handler: own, routes, audit, ...(ui && { ui }) }, settings)
-    listeners.push(await started.catch((error: unknown) => blameListener({ namespace, host, port }, error)))
+    const remedy = listenerRemedy({ namespace, host, port })
+    listeners.push(
+      await startListener({ handler: own, routes, audit, ...(ui && { ui }) }, { ...settings, remedy }),
+    )
   }
 }
 

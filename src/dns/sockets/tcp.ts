@@ -5,7 +5,7 @@ import { failure } from '../../base/failure.ts'
 import { descriptors, lacksDescriptor } from '../../base/files/descriptors.ts'
 import { TurnQueue } from '../../base/steps.ts'
 import { questionBytesMax, uint16 } from '../answer/message.ts'
-import type { ServingParts } from './udp.ts'
+import { ordinaryRemedy, type ServingParts } from './udp.ts'
 
 export const tcpLimits = {
   connections: 1_024,
@@ -19,7 +19,7 @@ export const tcpLimits = {
 
 /** Resolves with a function that stops the server. */
 export async function serveTcp(
-  { responder, log }: ServingParts,
+  { responder, log, remedy = ordinaryRemedy }: ServingParts,
   { host, port }: Address,
 ): Promise<() => Promise<void>> {
   const sockets = new Set<Socket>()
@@ -34,7 +34,7 @@ export async function serveTcp(
   server.maxConnections = tcpLimits.connections
   await new Promise<void>((resolve, reject) => {
     server.once('error', (error) => {
-      const reason = `cannot answer DNS on ${formatAddress({ host, port })} (TCP): ${error.message}; see -dns-port`
+      const reason = `cannot answer DNS on ${formatAddress({ host, port })} (TCP): ${error.message}; ${remedy}`
       reject(failure('agent.cannot-start', { reason }))
     })
     server.listen(port, host, resolve)

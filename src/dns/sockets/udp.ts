@@ -12,7 +12,11 @@ import { system } from '../../base/system/system.ts'
 export interface ServingParts {
   readonly responder: Pick<Responder, 'answer' | 'answerLater'>
   readonly log: Logger
+  /** The advice if the address is not available. By default, it is for the ordinary port. */
+  readonly remedy?: string | undefined
 }
+
+export const ordinaryRemedy = 'see -dns-port'
 
 export interface UdpParts extends ServingParts {
   /** Undefined if Node.js handles all packets. */
@@ -45,7 +49,7 @@ const sendQueueMax = 1_048_576
  * address, or cannot use it yet.
  */
 export async function serveUdp(
-  { responder, batch, log }: UdpParts,
+  { responder, batch, log, remedy = ordinaryRemedy }: UdpParts,
   { host, port }: Address,
   isShared: boolean,
 ): Promise<(() => Promise<void>) | undefined> {
@@ -82,7 +86,7 @@ export async function serveUdp(
       // Where sockets cannot share a port, the wildcard socket answers for this address too.
       const isCovered = isShared && !system.network.udpSharing && !isAnyAddress(host)
       if (isCovered && error.code === 'EADDRINUSE') return resolve(false)
-      const reason = `cannot answer DNS on ${formatAddress({ host, port })} (UDP): ${error.message}; see -dns-port`
+      const reason = `cannot answer DNS on ${formatAddress({ host, port })} (UDP): ${error.message}; ${remedy}`
       reject(failure('agent.cannot-start', { reason }))
     })
     socket.bind(fd === undefined ? { port, address: host } : { fd }, () => resolve(true))
