@@ -25,7 +25,7 @@ export function observeEnd<Chunk>(
       const source = stream[Symbol.asyncIterator]()
       return {
         next: () => source.next().then(pass, fail),
-        // Node.js throws the error of a destroyed stream into its source.
+        // Node.js throws the error of a destroyed stream into its source, as when a client aborts a snapshot's download.
         async throw(error: unknown) {
           await source.return?.().catch(fail)
           return fail(error)

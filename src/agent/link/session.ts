@@ -7,6 +7,7 @@ import { holdRequest, memoryOf } from '../../base/system/held-requests.ts'
 import type { MemoryPool } from '../../base/system/memory.ts'
 import { holdAnswer } from '../../base/system/unread-answers.ts'
 import { TransientList, TransientMap } from '../../base/transient-map.ts'
+import { observeEnd } from '../../base/stream-end.ts'
 import type { Frame__Output } from '../../gen/proconsul/agent/v1/Frame.ts'
 import type { Frames, Frames__Output } from '../../gen/proconsul/agent/v1/Frames.ts'
 import type { ReplyHead } from '../../gen/proconsul/agent/v1/ReplyHead.ts'
@@ -204,7 +205,7 @@ export class LinkSession {
       return replyOf(held)
     }
     cancellation.onCancel(held)
-    return { ...reply, stream: until(reply.stream, held) }
+    return { ...reply, stream: observeEnd(reply.stream, () => held()) }
   }
 
   #decline(id: number): void {
@@ -248,7 +249,8 @@ export class LinkSession {
     }
     this.#outbox.add({ id, reply: { ...head, streamed: true } })
     // The request lives as long as its streamed reply, and so does its reservation.
-    const sendNow = this.#bodies.send(id, incoming.release ? until(stream, incoming.release) : stream, () =>
+    const { release } = incoming
+    const sendNow = this.#bodies.send(id, release ? observeEnd(stream, () => release()) : stream, () =>
       incoming.cancellation.cancel(),
     )
     reply.onShortPath?.(sendNow)
@@ -282,14 +284,6 @@ function withCommit(stream: IncomingStream, source: CommitSource): Sink {
 
 function stampFrom({ id = '', cluster = '', position = 0, isRetry = false }: Stamp__Output): Stamp {
   return { id, cluster, position, isRetry }
-}
-
-async function* until(stream: AsyncIterable<Buffer>, end: () => void): AsyncGenerator<Buffer> {
-  try {
-    yield* stream
-  } finally {
-    end()
-  }
 }
 
 /** Has no side effects, so another server can handle it. */
