@@ -1,8 +1,10 @@
 import type { Clock } from '../../base/clock.ts'
 import type { Stop } from '../../base/stop.ts'
+import { takeTurns } from '../../base/take-turns.ts'
 
 /** Together these limit the burst of reads after a mass return, to 2,000 agents a second. */
-const [batchMax, batchEveryMs] = [100, 50]
+const batchMax = 100
+const batchEveryMs = 50
 
 /** The waiting requests of one namespace. */
 export interface RequestQueue {
@@ -15,8 +17,8 @@ export interface RequestQueue {
 /** Limits the rate of a leader's sync requests. Its namespaces take turns within each batch. */
 export class SyncRequestPacer {
   readonly #clock: Clock
-  /** In the order of their turns. */
-  readonly #queues = new Set<RequestQueue>()
+  /** In the order of their turns, each with its nodes of the batch that is being put together. */
+  readonly #queues = new Map<RequestQueue, string[]>()
   #cancelBatch: Stop | undefined
 
   constructor(clock: Clock) {
@@ -25,7 +27,7 @@ export class SyncRequestPacer {
 
   /** Call this when the queue has got a request. */
   add(queue: RequestQueue): void {
-    this.#queues.add(queue)
+    this.#queues.set(queue, [])
     if (!this.#cancelBatch) this.#sendBatch()
   }
 
@@ -42,22 +44,19 @@ export class SyncRequestPacer {
   }
 
   #sendBatch(): void {
-    for (const queue of this.#queues) if (queue.isEmpty) this.#queues.delete(queue)
+    for (const queue of this.#queues.keys()) if (queue.isEmpty) this.#queues.delete(queue)
     this.#cancelBatch =
       this.#queues.size > 0 ? this.#clock.after(batchEveryMs, () => this.#sendBatch()) : undefined
-    const parts = Array.from(this.#queues, (queue) => ({ queue, due: queue.due(), nodes: [] as string[] }))
-    // A part goes to the end after each node that it gets, until it has no more.
-    const turns = [...parts]
-    for (let taken = 0, part; taken < batchMax && (part = turns.shift());) {
-      const { done, value: node } = part.due.next()
-      if (done) continue
-      part.nodes.push(node)
-      turns.push(part)
+    const parts = [...this.#queues]
+    const due = new Map(parts.map(([queue]) => [queue, queue.due()]))
+    let taken = 0
+    takeTurns(this.#queues, (nodes, queue) => {
+      const next = taken < batchMax ? due.get(queue)?.next() : undefined
+      if (!next || next.done) return false
+      nodes.push(next.value)
       taken++
-      // With more namespaces than a batch has room, the next batch begins with those that were left out.
-      this.#queues.delete(part.queue)
-      this.#queues.add(part.queue)
-    }
-    for (const { queue, nodes } of parts) queue.ask(nodes)
+      return true
+    })
+    for (const [queue, nodes] of parts) queue.ask(nodes.splice(0))
   }
 }

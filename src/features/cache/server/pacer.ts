@@ -1,4 +1,5 @@
 import type { Clock } from '../../../base/clock.ts'
+import { takeTurns } from '../../../base/take-turns.ts'
 
 const periodMs = 100
 /** Sending this many messages takes about half of the period. */
@@ -79,18 +80,15 @@ export class Pacer {
   #release(): void {
     this.#renewPeriod()
     let streams = 0
-    // A namespace that has more to send moves to the end, where this loop meets it again.
-    for (const [namespace, due] of this.#due) {
-      if (!this.#maySend(namespace)) continue
-      if (streams >= perTurn) break
+    takeTurns(this.#due, (due, namespace) => {
+      if (streams >= perTurn || !this.#maySend(namespace)) return false
       const send = due.values().next().value as Send
-      due.delete(send)
-      this.#due.delete(namespace)
-      if (due.size > 0) this.#due.set(namespace, due)
+      this.remove(namespace, send)
       this.#sentInPeriod.set(namespace, (this.#sentInPeriod.get(namespace) ?? 0) + 1)
       this.#left--
       streams += send()
-    }
+      return true
+    })
     this.#schedule()
   }
 
