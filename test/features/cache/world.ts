@@ -43,7 +43,12 @@ export class TestServer {
 
   readonly hosts: SharedParts['hosts']
 
-  constructor(clock: ManualClock, access?: AccessControl, shared = sharedParts(clock)) {
+  constructor(
+    clock: ManualClock,
+    access?: AccessControl,
+    shared = sharedParts(clock),
+    opened?: typeof queryHandlers,
+  ) {
     this.hosts = shared.hosts
     const metrics = { ...silentMetrics, gauge: this.gauges.set.bind(this.gauges) }
     const cacheHandlers: typeof queryHandlers = (core) =>
@@ -52,7 +57,7 @@ export class TestServer {
     const overrides: typeof queryHandlers = (core) =>
       bindFeatureRoutes(overrideRoutes, overrideHandlers, core)
     const peerReads = peerReadHandlers(this.registry.namespaces)
-    const features = [overrides, queryHandlers, meshCatalogHandlers, peerReads, cacheHandlers]
+    const features = [overrides, queryHandlers, meshCatalogHandlers, peerReads, opened ?? cacheHandlers]
     const all = { ...parts, features, addressOwnerAt: () => undefined, defaultPolicy: 'allow' } as const
     this.api = classified(createRegistryApi(all, apiConfig))
   }

@@ -3,6 +3,7 @@ import type { RegistryContext } from '../../../api/reading/registry-context.ts'
 import type { Rights } from '../../../api/rights.ts'
 import { RegistryError } from '../../../base/failure.ts'
 import type { Meter } from '../../../base/metrics.ts'
+import type { Stop } from '../../../base/stop.ts'
 import type { SendNow } from '../../../ports/request.ts'
 import {
   agreedIntervalMs,
@@ -35,6 +36,14 @@ export interface StreamParts {
   readonly sentBytes: Meter
 }
 
+interface Opening {
+  readonly rights: Rights
+  readonly epoch: string
+  /** Identifies the host. Undefined if the request has not come over a link. */
+  readonly connection: object | undefined
+  readonly offerMs: number | undefined
+}
+
 interface Followed {
   readonly subscription: Subscription
   /** What the host has, or will have when it has read what was sent. */
@@ -46,12 +55,13 @@ export class HostStream {
   readonly openedAtMs: number
   /** The longest interval between confirmations that the host accepts. */
   readonly offerMs: number
-  /** The streams on the same connection, in all namespaces. */
-  neighbours: Iterable<HostStream> = []
   /** Undefined unless the reader is the connection itself. */
   sendNow: SendNow | undefined
   readonly #parts: StreamParts
   readonly #rights: Rights
+  /** The streams on the same connection, in all namespaces. */
+  readonly #neighbours: Iterable<HostStream>
+  readonly #leaveHost: Stop
   readonly #followed: Followed[] = []
   readonly #changed = new Set<Followed>()
   #lines: Buffer[]
@@ -64,7 +74,7 @@ export class HostStream {
   /** Set while the stream waits for something to send. */
   #resume: (() => void) | undefined
 
-  constructor(parts: StreamParts, rights: Rights, epoch: string, offerMs = confirmMs) {
+  constructor(parts: StreamParts, { rights, epoch, connection, offerMs = confirmMs }: Opening) {
     this.#parts = parts
     this.offerMs = offerMs
     this.#rights = rights
@@ -75,6 +85,9 @@ export class HostStream {
     this.head = { epoch, rights: authorizer?.id, readsAll, expiresAtMs: rights.expiresAtMs }
     this.#lines = [encodeMessage({ head: this.head })]
     this.openedAtMs = this.#sentAtMs = this.#checkedAtMs = parts.context.clock.nowMs()
+    const { neighbours, remove } = parts.hosts.add(this, connection ?? this)
+    this.#neighbours = neighbours
+    this.#leaveHost = remove
   }
 
   /** Resolves when every subject can be sent. Call `close` if it rejects. */
@@ -107,6 +120,8 @@ export class HostStream {
   close(): void {
     this.#isEnded = true
     for (const { subscription } of this.#followed.splice(0)) subscription.cancel()
+    this.#leaveHost()
+    this.#leavePacer()
     this.#resumeNow()
   }
 
@@ -132,9 +147,10 @@ export class HostStream {
     const nowMs = this.#parts.context.clock.nowMs()
     let streams = 1
     this.#sendBatch()
-    for (const other of this.neighbours) {
+    for (const other of this.#neighbours) {
       if (other === this || !other.#resume || nowMs - other.#sentAtMs < joinsAfter * other.#promisedMs)
         continue
+      other.#leavePacer()
       other.#sendBatch()
       streams++
     }
@@ -147,12 +163,11 @@ export class HostStream {
 
   /** A lone confirmation leaves the reader waiting, which saves the promises of all layers between here and the link. */
   #confirmOnShortPath(): boolean {
-    const { context, feeds, pacer, sentBytes } = this.#parts
+    const { feeds, sentBytes } = this.#parts
     const isLone = this.#resume !== undefined && !this.#isEnded && this.#changed.size === 0
     if (!isLone || !this.sendNow || !this.#hasSameRightsNow()) return false
     const { line, promisedMs } = this.#confirmation(feeds.position)
     if (!this.sendNow(line)) return false
-    pacer.remove(context.registry.namespace, this.#send)
     sentBytes.add(line.length)
     this.#noteSent(promisedMs)
     return true
@@ -163,9 +178,12 @@ export class HostStream {
     this.#sentAtMs = this.#parts.context.clock.nowMs()
   }
 
-  #resumeNow(): void {
+  #leavePacer(): void {
     const { pacer, context } = this.#parts
     pacer.remove(context.registry.namespace, this.#send)
+  }
+
+  #resumeNow(): void {
     this.#resume?.()
     this.#resume = undefined
   }
@@ -228,7 +246,8 @@ export class HostStream {
     const { context, feeds } = this.#parts
     const { position } = feeds
     const contact = context.registry.contact()
-    const [lines, changed] = [this.#lines, [...this.#changed]]
+    const lines = this.#lines
+    const changed = [...this.#changed]
     this.#lines = []
     this.#changed.clear()
     for (const followed of changed) {

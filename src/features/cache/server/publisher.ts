@@ -46,11 +46,14 @@ export class Publisher {
     if (this.#streams.size >= streamsMax) {
       throw failure('api.busy', { reason: `${streamsMax} caches already follow this server` })
     }
-    const stream = new HostStream(this.#parts, rights, epochOf(context.registry), asked.offerMs)
-    const { neighbours, remove } = this.#parts.hosts.add(stream, request.peer ?? stream)
-    stream.neighbours = neighbours
+    const epoch = epochOf(context.registry)
+    const stream = new HostStream(this.#parts, {
+      rights,
+      epoch,
+      connection: request.peer,
+      offerMs: asked.offerMs,
+    })
     const close = (): void => {
-      remove()
       this.#streams.delete(stream)
       stream.close()
     }
