@@ -139,7 +139,7 @@ class RuleAuthorizer implements Authorizer {
 
   /** The names are enough: an exception below a readable prefix always denies, and any other always allows. */
   #describeReads(resource: ListedResource): string {
-    const exceptions = this.#rules.exceptions(resource, 'read', this.#default === 'allow')
+    const exceptions = this.#rules.readExceptions(resource, this.#default === 'allow')
     return JSON.stringify([this.#default, exceptions.map(({ isPrefix, name }) => [isPrefix, name])])
   }
 

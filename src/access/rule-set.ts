@@ -32,8 +32,8 @@ export class RuleSet {
   }
 
   /** Only for resources with names. */
-  exceptions(resource: Resource, access: Access, isAllowedByDefault: boolean): readonly Rule[] {
-    return this.#tables.get(resource)?.exceptions(access, isAllowedByDefault) ?? []
+  readExceptions(resource: Resource, isAllowedByDefault: boolean): readonly Rule[] {
+    return this.#tables.get(resource)?.readExceptions(isAllowedByDefault) ?? []
   }
 
   covering(rule: Rule): Rule | undefined {

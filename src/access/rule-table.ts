@@ -47,11 +47,11 @@ export class RuleTable {
   }
 
   /**
-   * The rules without which some name would get another answer for this access. A host's `node "web-1" { policy = "write" }`
-   * is not one of them for `read` if the prefix `web-` is readable anyway. Their order does not depend on that of the policies.
+   * The rules without which some name would get another answer for reading. A host's `node "web-1" { policy = "write" }`
+   * is not one of them if the prefix `web-` is readable anyway. Their order does not depend on that of the policies.
    */
-  exceptions(access: Access, isAllowedByDefault: boolean): readonly Rule[] {
-    const allows = (rule: Rule | undefined): boolean => (rule ? grants(rule, access) : isAllowedByDefault)
+  readExceptions(isAllowedByDefault: boolean): readonly Rule[] {
+    const allows = (rule: Rule | undefined): boolean => (rule ? grants(rule, 'read') : isAllowedByDefault)
     const prefixes = this.#prefixes.filter(
       (rule, at) => allows(rule) !== allows(this.#prefixes[this.#outer[at] as number]),
     )
