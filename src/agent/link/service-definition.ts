@@ -1,9 +1,10 @@
 import { fileURLToPath } from 'node:url'
 import { loadPackageDefinition } from '@grpc/grpc-js'
 import { loadSync } from '@grpc/proto-loader'
-import protobuf from 'protobufjs'
+import type protobuf from 'protobufjs'
 import type { ProtoGrpcType } from '../../gen/link.ts'
 import type { Frames } from '../../gen/proconsul/agent/v1/Frames.ts'
+import { loadContract } from '../../rpc/contract.ts'
 import { hasMoreValues } from '../../rpc/incoming/values.ts'
 
 const contract = fileURLToPath(new URL('../../../proto/proconsul/agent/v1/link.proto', import.meta.url))
@@ -18,11 +19,7 @@ const generic = loaded.proconsul.agent.v1.Link.service
 const valuesMax = 65_536
 let framesType: protobuf.Type | undefined
 
-/** In a packaged build, the protocol definition is already parsed. */
-const rootOf = (given: string | protobuf.INamespace): protobuf.Root =>
-  typeof given === 'string' ? protobuf.loadSync(given) : protobuf.Root.fromJSON(given)
-
-const typeOfFrames = (): protobuf.Type => (framesType ??= rootOf(contract).lookupType('Frames'))
+const typeOfFrames = (): protobuf.Type => (framesType ??= loadContract(contract).lookupType('Frames'))
 
 /** The loader's function would first copy each frame, to convert values that have the right types already. */
 const serialize = (frames: Frames): Buffer => typeOfFrames().encode(frames).finish() as Buffer

@@ -8,16 +8,13 @@ import type { SecretReply } from '../../../gen/peering/SecretReply.ts'
 import type { SecretRequest } from '../../../gen/peering/SecretRequest.ts'
 import type { TrustBundle } from '../../../gen/peering/TrustBundle.ts'
 import type { Instance } from '../../../gen/subscribe/Instance.ts'
+import { loadContract } from '../../../rpc/contract.ts'
 import { hasMoreValues } from '../../../rpc/incoming/values.ts'
 import { PeerError } from './peer-error.ts'
 
 const contract = fileURLToPath(new URL('../../../../proto/consul/peering.proto', import.meta.url))
 
-/** In a packaged build, the protocol definition is already parsed. */
-const rootOf = (given: string | protobuf.INamespace): protobuf.Root =>
-  typeof given === 'string' ? protobuf.loadSync(given) : protobuf.Root.fromJSON(given)
-
-const root = rootOf(contract).resolveAll()
+const root = loadContract(contract).resolveAll()
 
 const service = '/hashicorp.consul.internal.peerstream.PeerStreamService'
 export const methods = {
