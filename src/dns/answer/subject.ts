@@ -56,6 +56,8 @@ const between: Subject = { kind: 'between' }
 const foreign: ParsedName = { domain: undefined, subject: { kind: 'foreign' }, zone: [] }
 /** Consul reserves these labels, so they never name a datacenter, even if no feature declares them. */
 const keywords = new Set(['service', 'node', 'addr', 'connect', 'ingress', 'virtual'])
+/** Those, and the labels that follow the name of a datacenter, a peer, a namespace or a port. */
+export const reservedLabels: readonly string[] = [...keywords, 'dc', 'peer', 'ns', 'port']
 
 /** Takes the labels of a query in lower case. */
 export function subjectOf(

@@ -19,7 +19,7 @@ export interface LeaderTask {
   readonly level?: number
   /** A change to these topics triggers a pass, as do a restore and a new format level. */
   readonly topics?: readonly Topic[]
-  /** The shortest time between two passes. */
+  /** The shortest time between two passes. It is read after each. */
   readonly pauseMs?: number
   /** Runs before the first pass. `wake` requests another one. */
   start?(wake: () => void): Stop
@@ -70,7 +70,7 @@ export class TaskLoop {
 
   async #run(task: LeaderTask, leading: Cancellation): Promise<void> {
     const { state, clock } = this.#parts
-    const { level = 0, topics = [], pauseMs = 0 } = task
+    const { level = 0, topics = [] } = task
     let rest = new Cancellation()
     const wake = (): void => rest.cancel()
     leading.onCancel(stopAll([wake, task.start?.(wake), () => this.#failing.delete(task)]))
@@ -89,6 +89,7 @@ export class TaskLoop {
         if (!leading.cancelled && !leaderMoved(error))
           this.#report(task, error instanceof Error ? error.message : String(error))
       }
+      const { pauseMs = 0 } = task
       const leastMs = failures > 0 ? Math.max(pauseMs, failureBackoffMs) : pauseMs
       await Promise.all([
         leastMs > 0 && pause(clock, leastMs, leading),

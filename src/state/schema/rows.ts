@@ -20,6 +20,8 @@ export interface RowReader<Row extends Stamped, Unique extends string, Group ext
   /** Sorted by key. */
   all(): readonly Row[]
   get(key: string): Row | undefined
+  /** The record with the lowest key that is not below this one. */
+  firstFrom(key: string): Row | undefined
   find(unique: Unique, value: string): Row | undefined
   /** Sorted by key. */
   where(group: Group, value: string): readonly Row[]
@@ -85,6 +87,10 @@ export class Rows<
 
   get(key: string): Row | undefined {
     return this.#byKey.get(storedKey(this.#table, key))
+  }
+
+  firstFrom(key: string): Row | undefined {
+    return this.#byKey.getPairOrNextHigher(storedKey(this.#table, key))?.[1]
   }
 
   find(unique: Unique, value: string): Row | undefined {
@@ -177,7 +183,8 @@ export class Rows<
   }
 
   #changed(key: string, change: RecordChange<Row>): void {
-    const [table, { scopes, hash, catalog, report }] = [this.#table, this.#parts]
+    const table = this.#table
+    const { scopes, hash, catalog, report } = this.#parts
     const { before, after, index } = change
     report(change)
     if (table.released?.hash) table.released.hash(hash, change)

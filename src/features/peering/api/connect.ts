@@ -4,6 +4,7 @@ import { jsonReply, withWarnings } from '../../../api/replies.ts'
 import { badRequest, failure } from '../../../base/failure.ts'
 import { newKeyPair } from '../../../base/tls/keys.ts'
 import { isLoopback } from '../../../config/addresses.ts'
+import { reservedLabels } from '../../../dns/answer/subject.ts'
 import type { ApiReply } from '../../../ports/request.ts'
 import { decodeBody, each, ignored, onlyDefault } from '../../../records/decode.ts'
 import { field, record } from '../../../records/record.ts'
@@ -32,9 +33,7 @@ const establishRequest = record({ ...common, token: field('PeeringToken', text) 
 const renewalLifetimeMs = 86_400_000
 
 /** A peer with such a name could not be told from the keyword in DNS, or from the route. */
-const reservedNames = new Set(
-  'service node addr connect ingress virtual query peer ns dc port token establish'.split(' '),
-)
+const reservedNames = new Set([...reservedLabels, 'query', 'token', 'establish'])
 
 function requireValid({ name, meta }: Pick<Peering, 'name' | 'meta'>): void {
   if (name === '') throw badRequest('PeerName is required')

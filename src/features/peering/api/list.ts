@@ -9,7 +9,7 @@ import { forEachInSteps } from '../../../base/steps.ts'
 import type { ApiReply } from '../../../ports/request.ts'
 import type { Query, StateReader } from '../../../state/reader.ts'
 import { addressesOf } from '../core/token.ts'
-import { importTable } from '../state/imports.ts'
+import { importTable, serviceNamesAt } from '../state/imports.ts'
 import { hasImports, peeringTable, type Peering } from '../state/peerings.ts'
 import type { PeeringContext } from './context.ts'
 import { seesServiceOfPeering } from './rights.ts'
@@ -129,6 +129,5 @@ const orNull = (names: readonly string[]): readonly string[] | null => (names.le
 /** Without a stream, the services that still answer. */
 function storedNames({ registry }: PeeringContext, peering: Peering): readonly string[] {
   if (!hasImports(peering)) return []
-  const rows = registry.state.table(importTable).rows().where('peer', peering.name)
-  return [...new Set(rows.map(({ service }) => service.name))].toSorted(compareText)
+  return serviceNamesAt(registry.state.table(importTable).rows(), peering.name).toSorted(compareText)
 }

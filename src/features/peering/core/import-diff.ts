@@ -19,6 +19,8 @@ export interface ServiceDiff {
   readonly added: readonly ImportData[]
   readonly changed: readonly Replacement[]
   readonly removed: readonly ImportData[]
+  /** False if at most the health of rows changes, or rows go. */
+  readonly mayGrow: boolean
   /** Valid once the whole difference is stored. */
   readonly known: KnownInstances
   readonly skipped: number
@@ -44,9 +46,15 @@ export function* diffService(
   place: ImportPlace,
 ): Steps<ServiceDiff> {
   const unmatched = new Map<string, ImportData>()
-  for (const row of service.rows) yield unmatched.set(importKey(row), row)
-  const [added, changed]: [ImportData[], Replacement[]] = [[], []]
-  const [known, seen] = [new Map<string, string>(), new Set<string>()]
+  for (const row of service.rows) {
+    unmatched.set(importKey(row), row)
+    yield
+  }
+  const added: ImportData[] = []
+  const changed: Replacement[] = []
+  const known = new Map<string, string>()
+  const seen = new Set<string>()
+  let mayGrow = false
   const match = (bytes: Buffer): void => {
     const digest = hash('sha256', bytes, 'base64')
     const knownKey = service.known?.get(digest)
@@ -56,8 +64,10 @@ export function* diffService(
     const key = isStored ? knownKey : importKey(after)
     if (seen.has(key)) throw new PeerError('protocol', 'it has the node and the ID of another one')
     const before = unmatched.get(key)
+    const hasSameContent = before && (before === after || differsOnlyInStatus({ before, after }))
+    mayGrow ||= !hasSameContent
     if (!before) added.push(after)
-    else if (!isSameRow(before, after)) changed.push({ before, after })
+    else if (!hasSameContent || before.status !== after.status) changed.push({ before, after })
     unmatched.delete(key)
     seen.add(key)
     known.set(digest, key)
@@ -73,11 +83,8 @@ export function* diffService(
     }
     yield
   }
-  return { added, changed, removed: [...unmatched.values()], known, skipped, fault }
+  return { added, changed, removed: [...unmatched.values()], mayGrow, known, skipped, fault }
 }
-
-const isSameRow = (a: ImportData, b: ImportData): boolean =>
-  a === b || (a.status === b.status && differsOnlyInStatus({ before: a, after: b }))
 
 export const differsOnlyInStatus = ({ before, after }: Replacement): boolean =>
   before.datacenter === after.datacenter &&

@@ -98,7 +98,7 @@ function addition(put: ImportData, replaced: ImportData | undefined, isSuccessor
  * `vacancies` further additions replace instances that earlier messages have removed.
  */
 export function* planImport(
-  { added, changed, removed }: ServiceDiff,
+  { added, changed, removed }: Pick<ServiceDiff, 'added' | 'changed' | 'removed'>,
   room: Room,
   vacancies = 0,
 ): Steps<ImportPlan> {

@@ -239,8 +239,7 @@ export class Importer {
 
   /** Counting this peer's bytes reads all of its rows, so that happens only if the common room is too small. */
   async #plan(diff: ServiceDiff, vacancies: number, batch: ImportBatch): Promise<ImportPlan> {
-    const isGrowing = diff.added.length + diff.changed.length > 0
-    const room = isGrowing ? commonRoom(this.#usage(batch)) : { bytes: 0, reserveBytes: 0 }
+    const room = diff.mayGrow ? commonRoom(this.#usage(batch)) : { bytes: 0, reserveBytes: 0 }
     const plan = await this.#workload.run(planImport(diff, room, vacancies))
     const peers = plan.unfit > 0 ? this.#parts.quota.peerCount() : 0
     if (peers < 2) return plan

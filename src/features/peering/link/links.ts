@@ -1,9 +1,7 @@
 /** The links of one namespace. The leader compares them with the peerings, and stores each change of their state. */
-import type { Cancellation } from '../../../base/cancellation.ts'
 import type { Clock } from '../../../base/clock.ts'
 import { gates } from '../../../base/format-level.ts'
 import type { Logger } from '../../../base/logger.ts'
-import { pause } from '../../../base/pause.ts'
 import { stopAll, type Stop } from '../../../base/stop.ts'
 import type { Namespaces } from '../../../ports/namespaces.ts'
 import type { Registry } from '../../../ports/registry.ts'
@@ -84,16 +82,21 @@ export class Links {
 
   lead(repeat: Repeat): Stop {
     const { registry, namespaces } = this.#parts
+    const links = this.#byId
     this.#repeat = repeat
     const stopTask = repeat({
       purpose: 'keep peerings connected',
       level: gates.peering,
       topics: registry.state.table(peeringTable).all().topics,
+      // Without peerings, no timer runs.
+      get pauseMs() {
+        return links.size > 0 ? passPauseMs : 0
+      },
       start: (wake) => {
         this.#wake = wake
         return namespaces.onChange(wake)
       },
-      run: (leading) => this.#pass(leading),
+      run: () => this.#pass(),
     })
     return stopAll([() => this.#closeAll(), stopTask])
   }
@@ -107,7 +110,7 @@ export class Links {
     this.#byId.clear()
   }
 
-  async #pass(leading: Cancellation): Promise<number | void> {
+  async #pass(): Promise<number | void> {
     const all = this.#parts.peerings.all()
     const ids = new Set(all.map(({ id }) => id))
     for (const [id, link] of this.#byId) {
@@ -118,7 +121,6 @@ export class Links {
     if (all.length === 0) return
     // All at once: after an election, no link should wait for the writes of 255 others.
     await Promise.all(all.map((peering) => this.#review(peering)))
-    await pause(this.#parts.clock, passPauseMs, leading)
     return reviewIntervalMs
   }
 

@@ -4,6 +4,7 @@ import { nodeFields } from '../../../records/node.ts'
 import { field, record, stamps } from '../../../records/record.ts'
 import { serviceFields } from '../../../records/service.ts'
 import { choice, text, type TypeOf } from '../../../records/types.ts'
+import type { RowReader } from '../../../state/schema/rows.ts'
 import { table, type CommandDeclaration, type Table, type Unstamped } from '../../../state/schema/table.ts'
 import { foldCase } from '../../../state/topics.ts'
 import { hasImports, peeringTable, type Peering, type PeeringRef } from './peerings.ts'
@@ -26,6 +27,20 @@ export type ImportData = Unstamped<ImportedInstance>
 /** The rows of a service sort by node, then by ID, as in the catalog. No name contains the separator. */
 export const importKey = ({ peer, node, service }: ImportData): string =>
   [peer, foldCase(service.name), foldCase(node.name), service.id].join('\0')
+
+/** The names of a peer's services, in one spelling each. It visits one row of each service. */
+export function serviceNamesAt(
+  rows: Pick<RowReader<ImportedInstance, never, Group>, 'firstFrom'>,
+  peer: string,
+): string[] {
+  const names: string[] = []
+  let row = rows.firstFrom(`${peer}\0`)
+  while (row?.peer === peer) {
+    names.push(row.service.name)
+    row = rows.firstFrom(`${peer}\0${foldCase(row.service.name)}\x01`)
+  }
+  return names
+}
 
 /** The value of the groups `service` and `node`. */
 export const atPeer = (peer: string, name: string): string => foldCase(`${peer}/${name}`)
@@ -61,7 +76,8 @@ const changeImports: CommandDeclaration<ChangeImports> = {
   growth: ({ put, removed }, state) => state.rows(importTable).growth(put, removed),
   mayUseReserve: ({ isReplacement }) => isReplacement,
   apply({ name, id, put, statuses = [], removed, arrived }, state, index) {
-    const [peerings, rows] = [state.rows(peeringTable), state.rows(importTable)]
+    const peerings = state.rows(peeringTable)
+    const rows = state.rows(importTable)
     const owner = peerings.get(name)
     if (!hasImports(owner) || owner.id !== id) return { done: false }
     for (const row of put) rows.put(row, index)
@@ -84,7 +100,8 @@ const sweepImports: CommandDeclaration<SweepImports> = {
   level: gates.peering,
   growth: () => 0,
   apply({ keys }, state, index) {
-    const [peerings, rows] = [state.rows(peeringTable), state.rows(importTable)]
+    const peerings = state.rows(peeringTable)
+    const rows = state.rows(importTable)
     for (const key of keys) {
       const row = rows.get(key)
       if (row && !hasImports(peerings.get(row.peer))) rows.delete(key, index)
