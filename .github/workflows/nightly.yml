@@ -20,7 +20,7 @@ jobs:
       matrix:
         # Each prints how to replay a failure.
         search:
-          - sim -- --from=${{ github.run_number }}0000 --count=2000
+          - simulate-raft -- --from=${{ github.run_number }}0000 --count=2000
           - simulate -- --minutes=60
           - model -- --simulated --minutes=30
           - fuzz -- --minutes=30

@@ -1,5 +1,5 @@
 /**
- * `npm run sim -- --seed=N` replays one seed, and `--count=N --from=N` searches for seeds that
+ * `npm run simulate-raft -- --seed=N` replays one seed, and `--count=N --from=N` searches for seeds that
  * fail. `--shrink` searches for the mildest conditions in which a seed still fails, and
  * `--scenario=JSON` replays it with those. `--replay=FILE` passes the inputs that a server recorded
  * before it violated an invariant to a new core.
@@ -75,6 +75,6 @@ function report({ seed, violation, trace }: Outcome, scenario?: Scenario): void 
   console.log(`seed ${seed}: ${violation ?? 'passed'} (${trace})`)
   if (violation === undefined) return
   console.log(
-    `  replay: npm run sim -- --seed=${seed}${scenario ? ` --scenario='${JSON.stringify(scenario)}'` : ''}`,
+    `  replay: npm run simulate-raft -- --seed=${seed}${scenario ? ` --scenario='${JSON.stringify(scenario)}'` : ''}`,
   )
 }

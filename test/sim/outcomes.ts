@@ -9,6 +9,6 @@ export async function outcomes(from: number, count: number): Promise<readonly Ou
 
 export function violationsIn(seen: readonly Outcome[]): string[] {
   return seen.flatMap(({ seed, violation }) =>
-    violation === undefined ? [] : [`${violation}; replay: npm run sim -- --seed=${seed}`],
+    violation === undefined ? [] : [`${violation}; replay: npm run simulate-raft -- --seed=${seed}`],
   )
 }

@@ -1,6 +1,6 @@
 /**
  * The real driver and core in a simulated world. A seed that fails here fails on every
- * machine: `npm run sim -- --seed=N` replays it. `deep.test.ts` has more seeds.
+ * machine: `npm run simulate-raft -- --seed=N` replays it. `deep.test.ts` has more seeds.
  */
 import { expect, test } from 'vitest'
 import { isFull } from '../support/full.ts'

@@ -1,5 +1,5 @@
 /**
- * Records the core's most recent inputs. If the core violates an invariant, they are saved, and `npm run sim -- --replay=FILE` replays
+ * Records the core's most recent inputs. If the core violates an invariant, they are saved, and `npm run simulate-raft -- --replay=FILE` replays
  * them offline. Of user data only the lengths are kept, since the core looks at nothing else.
  */
 import { seededRandom } from '../../base/random.ts'

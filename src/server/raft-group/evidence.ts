@@ -11,7 +11,7 @@ export function saveRecording(recording: Recording, dataDir: string, log: Logger
     log.error(
       'saved the Raft inputs that led to this crash; replay them from a source checkout with this command',
       {
-        command: `npm run sim -- --replay=${file}`,
+        command: `npm run simulate-raft -- --replay=${file}`,
       },
     )
   } catch (error) {

@@ -1,4 +1,4 @@
-/** `npm run mutants -- [CORE …] [--names] [--sample=N] [--seed=N] [--survivors]` prints the mutants that a core's unit tests miss, and its score. See DESIGN.md. */
+/** `npm run mutate-cores -- [CORE …] [--names] [--sample=N] [--seed=N] [--survivors]` prints the mutants that a core's unit tests miss, and its score. See DESIGN.md. */
 import { fork } from 'node:child_process'
 import { hash } from 'node:crypto'
 import { once } from 'node:events'

@@ -15,7 +15,7 @@ test('the inputs that led to a violated invariant are saved, and the log contain
   saveRecording(recording, folder, log)
   const [name = ''] = readdirSync(folder)
   expect(JSON.parse(readFileSync(join(folder, name), 'utf8'))).toEqual(recording)
-  expect(told).toEqual([{ command: `npm run sim -- --replay=${join(folder, name)}` }])
+  expect(told).toEqual([{ command: `npm run simulate-raft -- --replay=${join(folder, name)}` }])
   saveRecording(recording, join(folder, 'absent'), log)
   expect(told[1]).toMatchObject({ error: expect.stringContaining('ENOENT') })
 })
