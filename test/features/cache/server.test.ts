@@ -1,4 +1,5 @@
 /** How a server opens the feature for each of its namespaces. */
+import { Readable } from 'node:stream'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { silentMetrics } from '../../../src/base/metrics.ts'
 import { cache } from '../../../src/features/cache/feature.ts'
@@ -29,7 +30,8 @@ test('the streams of all namespaces wait in one pacer', async () => {
     Object.assign(server.registry, { namespace })
     const request = streamRequest({ subjects: [['service:web', '']] })
     onTestFinished(() => request.cancellation.cancel())
-    void Array.fromAsync((await server.api(request)).stream ?? [])
+    const { stream } = await server.api(request)
+    Readable.from(stream ?? []).resume()
   }
   await settle()
   for (let step = 0; step < 20; step++) clock.advance(50)
