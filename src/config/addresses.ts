@@ -1,12 +1,9 @@
 /** Chooses the addresses of an agent from its settings and the addresses of the host. */
 import { BlockList, isIP, isIPv4 } from 'node:net'
+import { isLoopback } from '../base/net/loopback.ts'
 import { allAddressesOf, isOnContainerBridge, type Host, type HostAddress } from './host.ts'
 import { fillIn, type AddressUse, type Filled } from './idle-interfaces.ts'
 import type { Resolver } from './resolver.ts'
-
-const loopback = new BlockList()
-loopback.addSubnet('127.0.0.0', 8)
-loopback.addAddress('::1', 'ipv6')
 
 const linkLocal = new BlockList()
 linkLocal.addSubnet('169.254.0.0', 16)
@@ -173,13 +170,10 @@ export function lacksNetwork(bindHost: string, host: Host): boolean {
 }
 
 function candidates(host: Host, ofFamily: (ip: string) => boolean): HostAddress[] {
-  return host.addresses.filter(({ ip }) => ofFamily(ip) && !isIn(loopback, ip) && !isIn(linkLocal, ip))
+  return host.addresses.filter(({ ip }) => ofFamily(ip) && !isLoopback(ip) && !isIn(linkLocal, ip))
 }
 
 export const isPrivate = ({ ip }: Pick<HostAddress, 'ip'>): boolean => isIn(inside, ip)
-
-/** Only reachable from the same host. */
-export const isLoopback = (ip: string): boolean => isIn(loopback, ip)
 
 const describe = (addresses: readonly HostAddress[]): string =>
   addresses.map(({ on, ip }) => `${ip} (${on})`).join(', ')

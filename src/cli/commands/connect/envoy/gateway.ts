@@ -1,7 +1,8 @@
 /** The flags of gateways, and their registration. */
 import { isIP } from 'node:net'
 import { formatAddress, isAnyAddress, parseAddress, type Address } from '../../../../base/net/address.ts'
-import { isLoopback, readWords } from '../../../../config/addresses.ts'
+import { isLoopback } from '../../../../base/net/loopback.ts'
+import { readWords } from '../../../../config/addresses.ts'
 import type { Host } from '../../../../config/host.ts'
 import { CliError } from '../../../cli-error.ts'
 import type { EnvoyFlags } from './flags.ts'
