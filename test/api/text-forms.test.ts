@@ -44,7 +44,8 @@ test('numbers above 2^53 and very long strings come through', async () => {
 })
 
 test('indenting a long text does not block other requests, and happens once for all callers', async () => {
-  const rows = Array.from({ length: 10_000 }, (_, at) => [at])
+  // Enough for many time slices, also once the code is optimised.
+  const rows = Array.from({ length: 100_000 }, (_, at) => [at])
   const json = Buffer.from(JSON.stringify(rows))
   const asked = [indented(json), indented(json)].map((text) => Promise.resolve(text))
   let isDone = false

@@ -347,8 +347,8 @@ export const mutations: Readonly<Record<string, Mutation>> = {
   },
   'interval-without-offer': {
     file: 'src/features/cache/server/host-stream.ts',
-    find: `epoch: string, offerMs = confirmMs)`,
-    replace: `epoch: string, offerMs = 2_800)`,
+    find: `offerMs = confirmMs }: Opening`,
+    replace: `offerMs = 2_800 }: Opening`,
     effect:
       'A busy server lengthens the interval for agents of the last release, and for those with strict readers.',
   },
