@@ -22,9 +22,6 @@ test.each([
   [`members -http-addr=ftp://me:hush@${closed}`, closed],
   [`members -http-addr=http://me:hush/#@${closed}`, closed],
   [`migrate -http-addr=me:hush@${closed} http://me:hush@${closed}`, closed],
-  [`migrate http://me:hush,hush@${closed}`, closed],
-  [`migrate -copy -http-addr=me:hush,x@${closed} me:a@hush,b@${closed}`, closed],
-  [`migrate me:hush,x@${closed},me:hush,x@${closed}2,http://me:hush,x@${closed}3`, `${closed}`],
   [`connect envoy -sidecar-for=web -bootstrap -http-addr=me:hush@${closed}`, closed],
   ['-token=hush members', "'-token'"],
 ])('proconsul %s', async (line, shown) => {

@@ -202,6 +202,22 @@ test.each([[[]], [['-force']]])(
   },
 )
 
+test.each([
+  ['http://me:hush,x@A', 'http://A'],
+  ['me:hush,hush,x@A,me:hush,x@A', 'A,A'],
+  ['A,http://me:hush,x@A', 'A,http://A'],
+])('the report shows %s as %s', async (typed, shown) => {
+  const given = typed.replaceAll('A', consul.address)
+  const { stdout, stderr } = await runWith([
+    'migrate',
+    '-format=json',
+    `-http-addr=me:hush,x@${ours.address}`,
+    given,
+  ])
+  expect(stdout + stderr).not.toContain('hush')
+  expect(stdout).toContain(`-http-addr=${ours.address} ${shown.replaceAll('A', consul.address)}`)
+})
+
 test('data from before is only replaced with -force', async () => {
   set(ours, 'old', 'x')
   const { code, stderr } = await migrate()
