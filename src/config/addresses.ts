@@ -1,6 +1,6 @@
 /** Chooses the addresses of an agent from its settings and the addresses of the host. */
 import { BlockList, isIP, isIPv4 } from 'node:net'
-import { isLoopback } from '../base/net/loopback.ts'
+import { isLoopback } from '../base/dial/loopback.ts'
 import { allAddressesOf, isOnContainerBridge, type Host, type HostAddress } from './host.ts'
 import { fillIn, type AddressUse, type Filled } from './idle-interfaces.ts'
 import type { Resolver } from './resolver.ts'

@@ -2,7 +2,7 @@
 import type { Clock } from '../../base/clock.ts'
 import type { Condition } from '../../base/condition.ts'
 import { isAnyAddress } from '../../base/net/address.ts'
-import { isLoopback } from '../../base/net/loopback.ts'
+import { isLoopback } from '../../base/dial/loopback.ts'
 import { hostReadingsKey, type AgentConfig } from '../../config/config.ts'
 import { changeSince } from '../../config/host-readings.ts'
 import type { Host } from '../../config/host.ts'

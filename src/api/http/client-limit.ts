@@ -4,7 +4,7 @@ import type { Condition } from '../../base/condition.ts'
 import type { Logger } from '../../base/logger.ts'
 import { ClientConnections } from '../../base/net/client-connections.ts'
 import { RecentEvents } from '../../base/recent-events.ts'
-import { isLoopback } from '../../base/net/loopback.ts'
+import { isLoopback } from '../../base/dial/loopback.ts'
 import type { AgentConfig } from '../../config/config.ts'
 
 interface Parts {

@@ -1,6 +1,6 @@
 /** The gRPC ports. Release 0.3.0 accepted any value in these settings, so an invalid value logs a warning and opens no port. */
 import { formatAddress } from '../../../base/net/address.ts'
-import { isLoopback } from '../../../base/net/loopback.ts'
+import { isLoopback } from '../../../base/dial/loopback.ts'
 import { isSocket, readAddresses, noteListenerGaps } from '../../../config/addresses.ts'
 import type { AgentConfig } from '../../../config/config.ts'
 import { needsToken } from '../../../config/exposure.ts'
