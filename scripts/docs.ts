@@ -33,7 +33,7 @@ export const pages = [
   'errors',
   'filters',
   'metrics',
-  'reference/backups',
+  'backups',
   'reference/mesh-proxy',
 ].map((name) => join(import.meta.dirname, `../docs/${name}.md`))
 

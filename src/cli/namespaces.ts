@@ -1,4 +1,4 @@
-/** What commands do about the namespace that they are in; see docs/reference/namespace-commands.md. */
+/** What commands do about the namespace that they are in; see docs/reference/namespaces.md. */
 import { splitAddress } from '../../sdk/src/transport/namespace.ts'
 import { keyPath } from '../base/rules/key-path.ts'
 import { defaultNamespace, withNamespacePrefix } from '../base/rules/namespace.ts'

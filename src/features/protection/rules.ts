@@ -1,4 +1,4 @@
-/** The rules of docs/reference/protection.md, numbered as they are there. Pure: they run inside log entries. */
+/** The rules of docs/protection.md, numbered as they are there. Pure: they run inside log entries. */
 import { isMaintenanceId } from '../../base/rules/check-ids.ts'
 import type { ServiceInstance } from '../../state/index.ts'
 import { sameContent } from '../../state/tables/same-content.ts'

@@ -1,4 +1,4 @@
-/** "Who gets traffic" in docs/reference/draining.md. A target is the instances that a name, a query or a URL selects. */
+/** "Who gets traffic" in docs/draining.md. A target is the instances that a name, a query or a URL selects. */
 import type { Listed } from './world.ts'
 
 export type Candidate = Pick<Listed, 'status' | 'weight' | 'isKept'>
