@@ -4,9 +4,8 @@ x-agent: &agent
   init: true
   restart: unless-stopped
   healthcheck:
-    # The leader answers, so whoever passes belongs to a cluster that works. While there is no leader the agent
-    # holds the question, up to 7 seconds.
-    test: [CMD, proconsul, operator, raft, list-peers]
+    # Passes while the agent knows a leader. It needs no token, so it also works with ACLs.
+    test: [CMD-SHELL, 'curl -fsS --noproxy "*" http://127.0.0.1:8500/v1/status/leader | grep -q :']
     interval: 10s
     start_period: 30s
 
