@@ -125,4 +125,6 @@ export const gates = {
   meshCurves: 10,
   /** A shared name may appear in the lists of services and checks. */
   listedNames: 10,
+  /** A new virtual IP is a hash of its name, and servers list the upstreams of transparent proxies. */
+  transparentProxies: 10,
 } as const

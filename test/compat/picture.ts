@@ -148,7 +148,7 @@ function plainText(text: string, known: Known): string {
     told
       .replace(/-----BEGIN ([A-Z ]+)-----[^-]+-----END \1-----/g, '$1')
       .replace(/^[\da-f]{2}(:[\da-f]{2}){7,}$/, 'KEY ID')
-      .replace(/^240\.0\.0\.\d+$/, 'VIRTUAL IP')
+      .replace(/^240(\.\d+){3}$/, 'VIRTUAL IP')
       // Consul leaves out the leading zeros of a hash.
       .replace(/^([\da-f]{14,16}|[\w+/]{43}=)$/, 'HASH')
       .replace(/(?<=Index": )[1-9]\d*/g, 'N')

@@ -3,7 +3,9 @@ import { fieldsOf, textOf } from '../../base/msgpack/value.ts'
 import { field, internal, record, stamps, within } from '../../records/record.ts'
 import { count, flag, text, type Type, type TypeOf } from '../../records/types.ts'
 import type { Query, StateReader } from '../../state/reader.ts'
+import type { RowReader } from '../../state/schema/rows.ts'
 import type { TableRef } from '../../state/schema/table.ts'
+import { foldCase } from '../../state/topics.ts'
 
 /** The offset from 240.0.0.0. Consul writes it as an IPv4-mapped IPv6 address. */
 const offset: Type<number> = {
@@ -45,7 +47,7 @@ export const freeIpRecord = record({
 export type VirtualIp = TypeOf<typeof virtualIpRecord>
 export type FreeIp = TypeOf<typeof freeIpRecord>
 
-export const virtualIps: TableRef<VirtualIp, never, never> = { name: 'virtual IP' }
+export const virtualIps: TableRef<VirtualIp, never, 'offset'> = { name: 'virtual IP' }
 export const freeIps: TableRef<FreeIp, never, never> = { name: 'free virtual IP' }
 
 export function virtualIpKey(service: string, peer = ''): string {
@@ -54,6 +56,22 @@ export function virtualIpKey(service: string, peer = ''): string {
 
 export function addressOf({ offset: number }: Pick<VirtualIp, 'offset'>): string {
   return [240 + (number >>> 24), (number >>> 16) & 255, (number >>> 8) & 255, number & 255].join('.')
+}
+
+/** Hashes fill 240.128.0.0/9, which begins at this offset and has as many addresses. Counters stay below it. */
+const hashedCount = 2n ** 23n
+
+/** FNV-1a with 64 bits, folded. It is part of the format: every server must compute the same address. */
+export function hashedOffset(service: string, attempt: number): number {
+  let hash = 0xcbf29ce484222325n
+  for (const byte of Buffer.from(`${attempt} ${foldCase(service)} `))
+    hash = BigInt.asUintN(64, (hash ^ BigInt(byte)) * 0x100000001b3n)
+  return Number(hashedCount + ((hash ^ (hash >> 32n)) % hashedCount))
+}
+
+/** More than one only in data from Consul, which can assign an address twice after a restore. */
+export function ownersOf(rows: RowReader<VirtualIp, never, 'offset'>, number: number): readonly VirtualIp[] {
+  return rows.where('offset', String(number))
 }
 
 /** Undefined if the service has none. */

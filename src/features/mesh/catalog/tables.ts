@@ -18,9 +18,12 @@ import {
   addressOf,
   freeIpRecord,
   freeIps,
+  hashedOffset,
+  ownersOf,
   virtualIpKey,
   virtualIpRecord,
   virtualIps,
+  type VirtualIp,
 } from '../virtual-ips.ts'
 
 const kindsOfServices: readonly EntryKind[] = [
@@ -50,20 +53,49 @@ function settle(service: string, state: StateWriter, index: number): void {
   const known = state.rows(virtualIps).get(virtualIpKey(service))
   if (isWanted && !known) assign(service, state, index)
   if (isWanted || !known || state.catalog.hasService(service)) return
+  if (isHashing(state) && mustKeep(known, state)) return
   state.rows(virtualIps).delete(virtualIpKey(service), index)
-  state.rows(freeIps).put({ offset: known.offset, isCounter: false }, index)
+  if (!isHashing(state)) state.rows(freeIps).put({ offset: known.offset, isCounter: false }, index)
 }
 
-/** The lowest free address goes first. The quota allows far fewer services than the 268 million addresses. */
+/**
+ * Programs such as nginx resolve a name once. With counted addresses, the address of a stopped service went
+ * to the next new name, and such a program would call the wrong service. A hash returns with its name, even
+ * after a restore.
+ */
+const isHashing = (state: StateWriter): boolean => state.formatLevel >= gates.transparentProxies
+
+/**
+ * A name would not get a counted address back, nor one that it took after a collision, so those are never freed.
+ * An address that two names share leads nowhere, and deleting one of them is the remedy.
+ */
+function mustKeep({ service, offset }: VirtualIp, state: StateWriter): boolean {
+  return offset !== hashedOffset(service.name, 0) && ownersOf(state.rows(virtualIps), offset).length === 1
+}
+
 function assign(name: string, state: StateWriter, index: number): void {
+  const offset = isHashing(state) ? firstFreeHash(name, state) : takeCounted(state, index)
+  state.rows(virtualIps).put({ service: { name, peer: '' }, offset }, index)
+  for (const { service } of state.catalog.mesh.instances(name)) state.catalog.refreshInstance(service, index)
+}
+
+/** The quota allows far fewer services than the 8 million addresses. */
+function firstFreeHash(name: string, state: StateWriter): number {
+  for (let attempt = 0; ; attempt++) {
+    const offset = hashedOffset(name, attempt)
+    if (ownersOf(state.rows(virtualIps), offset).length === 0) return offset
+  }
+}
+
+/** The lowest free address goes first. */
+function takeCounted(state: StateWriter, index: number): number {
   const free = state.rows(freeIps)
   const first = free.first()
   const isReused = first !== undefined && !first.isCounter
   const offset = isReused ? first.offset : (first?.offset ?? 0) + 1
   if (isReused) free.delete(free.keyOf(first), index)
   else free.put({ offset, isCounter: true }, index)
-  state.rows(virtualIps).put({ service: { name, peer: '' }, offset }, index)
-  for (const { service } of state.catalog.mesh.instances(name)) state.catalog.refreshInstance(service, index)
+  return offset
 }
 
 function onEntryChange({ before, after, index }: RecordChange<ConfigEntry>, state: StateWriter): void {
@@ -97,6 +129,9 @@ export const tables: readonly Table[] = [
     record: virtualIpRecord,
     key: ({ service }) => virtualIpKey(service.name, service.peer),
     keysIgnoreCase: true,
+    groups: { offset: ({ offset }) => String(offset) },
+    // Snapshots list topics, and release 0.10.0 has none for this group.
+    released: { topic: `table:${virtualIps.name}`, topicOf: (key) => `table:${virtualIps.name}/${key}` },
     snapshotKind: 120,
     consul: { type: 32, since },
     decodedAs: 'ServiceVirtualIP',
