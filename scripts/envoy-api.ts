@@ -24,6 +24,7 @@ const roots = [
   'envoy.extensions.filters.http.rbac.v3.RBAC',
   'envoy.extensions.filters.http.router.v3.Router',
   'envoy.extensions.filters.listener.http_inspector.v3.HttpInspector',
+  'envoy.extensions.filters.listener.original_dst.v3.OriginalDst',
   'envoy.extensions.filters.listener.tls_inspector.v3.TlsInspector',
   'envoy.extensions.filters.network.connection_limit.v3.ConnectionLimit',
   'envoy.extensions.filters.network.http_connection_manager.v3.HttpConnectionManager',

@@ -2,11 +2,8 @@
 const words = (text: string): string[] => text.trim().split(/\s+/)
 
 export const beyond: Readonly<Record<string, readonly string[]>> = {
-  'a proxy has `Mode = "transparent"`': words('TestAPI_AgentServices_ExternalConnectProxy'),
-  'defaults have a `Destination`, which needs transparent proxies': words('TestAPI_ConfigEntries'),
-  'virtual IPs cannot be assigned by hand, which only serves transparent proxies': words(
-    'TestAPI_Internal_AssignServiceVirtualIP',
-  ),
+  'defaults have a `Destination`': words('TestAPI_ConfigEntries'),
+  'virtual IPs cannot be assigned by hand': words('TestAPI_Internal_AssignServiceVirtualIP'),
   'resolvers have a `Peer`': words('TestAPI_ConfigEntry_DiscoveryChain'),
   'proxies do not verify JWTs': words('TestAPI_ConfigEntries_JWTProvider'),
   'the API for resources below `/api/` is absent': words('TestAPI_RawV2ExportedServices'),

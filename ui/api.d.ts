@@ -3890,6 +3890,14 @@ export interface MeshGateway {
   Mode?: string
 }
 
+/** Settings of a transparent sidecar. */
+export interface TransparentProxy {
+  /** The port to which the firewall redirects the application's calls. Default: 15001. */
+  OutboundListenerPort?: number
+  /** Not supported; leave it empty. */
+  DialedDirectly?: boolean
+}
+
 /** Paths that a proxy serves without mutual TLS. */
 export interface Expose {
   /** Exposes the paths of the service's HTTP and gRPC checks. */
@@ -3969,7 +3977,7 @@ export interface ServiceProxy {
   LocalServicePort?: number
   /** Its Unix socket, instead of the port. */
   LocalServiceSocketPath?: string
-  /** Empty or `direct`. */
+  /** Empty or `direct`, or for a sidecar `transparent`. */
   Mode?: string
   /** Settings of the proxy, such as `protocol`; see Envoy and the built-in proxy. */
   Config?: Record<string, unknown>
@@ -3979,8 +3987,8 @@ export interface ServiceProxy {
   MeshGateway?: MeshGateway
   /** Paths without mutual TLS. */
   Expose?: Expose
-  /** Not supported; leave it empty. */
-  TransparentProxy?: Record<string, unknown>
+  /** Settings for the transparent mode. */
+  TransparentProxy?: TransparentProxy
   /** Empty or `strict`. */
   MutualTLSMode?: string
   /** The log of requests. */
@@ -5241,8 +5249,8 @@ export interface ServiceDefaultsEntry {
   Protocol?: string
   /** Empty or `direct`. */
   Mode?: string
-  /** Not supported; leave it empty. */
-  TransparentProxy?: Record<string, unknown>
+  /** Settings for the transparent mode. */
+  TransparentProxy?: TransparentProxy
   /** Empty or `strict`. */
   MutualTLSMode?: string
   /** How calls reach other datacenters. */
@@ -5290,8 +5298,8 @@ export interface ProxyDefaultsEntry {
   Config?: Record<string, unknown> | null
   /** Empty or `direct`. */
   Mode?: string
-  /** Not supported; leave it empty. */
-  TransparentProxy?: Record<string, unknown>
+  /** Settings for the transparent mode. */
+  TransparentProxy?: TransparentProxy
   /** Empty or `strict`. */
   MutualTLSMode?: string
   /** How calls reach other datacenters. */
@@ -5320,8 +5328,11 @@ export interface MeshEntry {
   Kind: 'mesh'
   /** Always `mesh`. Responses omit it. */
   Name?: string
-  /** Not supported; leave it empty. */
-  TransparentProxy?: Record<string, unknown>
+  /** Settings for all transparent sidecars. */
+  TransparentProxy?: {
+    /** They close redirected connections to addresses outside the mesh. */
+    MeshDestinationsOnly?: boolean
+  }
   /** Without effect, because permissive mutual TLS is not supported. */
   AllowEnablingPermissiveMutualTLS?: boolean
   /** Envoy rejects routes to clusters that it does not know. */
@@ -6100,8 +6111,8 @@ export interface DiscoveryChain {
     MeshGateway: MeshGateway
     /** Its subset's definition. */
     Subset: Subset
-    /** Not supported; leave it empty. */
-    TransparentProxy: Record<string, unknown>
+    /** Only Consul agents read it. */
+    TransparentProxy: TransparentProxy
     /** It has an `ExternalSNI`. */
     External?: boolean
     /** Its TLS server name. */

@@ -92,7 +92,7 @@ function groupLength(argv: readonly string[], names: readonly string[]): number 
 /** Consul commands for unsupported features, keyed by their first words. */
 const absent: Readonly<Record<string, string>> = {
   'connect redirect-traffic':
-    'transparent proxies; list the upstreams of each sidecar, and call them at their local ports',
+    'code that changes firewalls; Nomad uses consul-cni, and a host needs the one rule in docs/mesh/transparent.md',
   resource: "Consul's resource API",
   troubleshoot: "it; 'connect explain' tells why a call in the mesh fails",
   ...Object.fromEntries(['license', 'partition'].map((name) => [name, 'the features of Consul Enterprise'])),

@@ -8,7 +8,7 @@ import { checkDefinition, readCheckBody } from './check-body.ts'
 import { each, flag, ignored, list, object, optional, single, text, type Reader } from '../records/decode.ts'
 import { emptyProxy, gatewayKinds, proxyKind, sidecarSuffix, type ServiceProxy } from '../records/proxy.ts'
 import { refuseBadPorts } from './named-ports.ts'
-import { loopback, meshFault, unsupportedSetting } from './proxy-rules.ts'
+import { loopback, meshFault, unsupportedInGateway, unsupportedSetting } from './proxy-rules.ts'
 import { refuseAnyAddress, serviceBodyFields, serviceOf } from './service.ts'
 
 const definitionFields = {
@@ -61,7 +61,8 @@ function definitionFault(service: ServiceData): string | undefined {
   const { kind, proxy } = service
   if (proxy && kind !== proxyKind && !gatewayKinds.includes(kind))
     return 'Proxy has no effect on an ordinary service; move it into Connect.SidecarService, or set Kind to "connect-proxy"'
-  return meshFault(service) ?? (proxy && unsupportedSetting(proxy))
+  const ofGateway = proxy && kind !== proxyKind ? unsupportedInGateway(proxy) : undefined
+  return meshFault(service) ?? ofGateway ?? (proxy && unsupportedSetting(proxy))
 }
 
 function sidecarFault({ ID, Connect }: SidecarBody, { kind }: ServiceData): string | undefined {

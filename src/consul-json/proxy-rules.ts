@@ -127,11 +127,20 @@ function pathsFault(paths: readonly ExposePath[]): string | undefined {
   return undefined
 }
 
+/** Consul accepts these settings for gateways, and ignores them. */
+export function unsupportedInGateway({ mode, transparentProxy }: ServiceProxy): string | undefined {
+  const reason = 'only a sidecar can be transparent, and not a gateway; leave it out'
+  if (mode === 'transparent') return refused('Proxy.Mode "transparent"', reason)
+  return isZero(transparentProxy) ? undefined : refused('Proxy.TransparentProxy', reason)
+}
+
 /** The first setting that our agents do not support, with the reason. Consul agents support them all. */
 export function unsupportedSetting(proxy: ServiceProxy): string | undefined {
-  const transparent = 'there are no transparent proxies; list the Upstreams'
-  if (proxy.mode === 'transparent') return refused('Proxy.Mode "transparent"', transparent)
-  if (!isZero(proxy.transparentProxy)) return refused('Proxy.TransparentProxy', transparent)
+  if (proxy.transparentProxy.dialedDirectly)
+    return refused(
+      'Proxy.TransparentProxy.DialedDirectly',
+      'only virtual IPs lead into the mesh; give each instance a name with a service-resolver',
+    )
   if (!['', 'strict'].includes(proxy.mutualTlsMode))
     return refused(`Proxy.MutualTLSMode ${quoted(proxy.mutualTlsMode)}`, 'proxies always require mutual TLS')
   if (proxy.envoyExtensions.length > 0)
@@ -150,7 +159,7 @@ function unsupportedInUpstream(at: string, upstream: Upstream): string | undefin
       'the mesh reaches no peers; call the service directly, as NAME.service.PEER.peer.consul, or name a Datacenter',
     )
   if (upstream.centrallyConfigured)
-    return refused(`${at}.CentrallyConfigured`, 'there are no transparent proxies; leave it out')
+    return refused(`${at}.CentrallyConfigured`, 'only Consul agents set it; leave it out')
   const scopes = { DestinationNamespace: destinationNamespace, DestinationPartition: destinationPartition }
   for (const [name, scope] of Object.entries(scopes)) {
     if (scope !== '' && scope !== 'default')

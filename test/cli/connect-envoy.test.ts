@@ -263,3 +263,12 @@ test('hot restarts are off unless the options ask for them', () => {
   expect(envoyArguments(['--drain-time-s', '5'])).toContain('--disable-hot-restart')
   expect(envoyArguments(['--restart-epoch=1'])).not.toContain('--disable-hot-restart')
 })
+
+test('only a transparent proxy defers the statistics of its clusters', async () => {
+  const transparent = { ...sidecar(), Proxy: { DestinationServiceName: 'web', Mode: 'transparent' } }
+  const { json } = await envoy('-proxy-id=web-proxy', {
+    'GET /v1/agent/service/web-proxy': [200, transparent],
+  })
+  expect(json).toMatchObject({ deferred_stat_options: { enable_deferred_creation_stats: true } })
+  expect((await envoy('-proxy-id=web-proxy')).json).not.toHaveProperty('deferred_stat_options')
+})

@@ -116,7 +116,9 @@ test.each([
 
 test('a proxy that an agent cannot serve keeps it from starting', () => {
   const content = 'service { name = "a", connect { sidecar_service { proxy { mode = "transparent" } } } }'
-  expect(loadFile('transparent.hcl', content).problems).toEqual([
-    expect.stringContaining('no transparent proxies'),
+  expect(loadFile('transparent.hcl', content).problems).toEqual([])
+  const direct = content.replace('mode = "transparent"', 'transparent_proxy { dialed_directly = true }')
+  expect(loadFile('dialed.hcl', direct).problems).toEqual([
+    expect.stringContaining('DialedDirectly is not supported'),
   ])
 })

@@ -152,7 +152,7 @@ test('what the mesh lacks fails with the reason, and only lists of peers are emp
   await call('Catalog.Register', { ...local, Service })
   const asked = (method: string) => call(method, { ServiceName: 'shop' })
   expect((await asked('Internal.ServiceTopology')).error).toContain('do not compute the topology')
-  expect((await asked('Internal.IntentionUpstreams')).error).toContain('no transparent proxies; list')
+  expect((await asked('Internal.IntentionUpstreamsDestination')).error).toContain('only the virtual IPs')
   expect((await asked('FederationState.ListMeshGateways')).error).toContain('use retry_join_wan')
   expect((await asked('Internal.ExportedPeeredServices')).result).toMatchObject({ KnownLeader: true })
 })

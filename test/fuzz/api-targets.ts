@@ -156,6 +156,7 @@ const meshRequests = [
   'GET /v1/connect/intentions/exact?source=peer:p/a&destination=b \n',
   'GET /v1/discovery-chain/a?compile-dc=dc2&override-protocol=http&override-connect-timeout=1s \n',
   'POST /v1/discovery-chain/a \n{"OverrideConnectTimeout": 1000000000, "OverrideMeshGateway": {"Mode": "none"}}',
+  'GET /v1/internal/mesh/upstreams/a?default-policy=allow&mesh-gateway=none \n',
   'GET /v1/internal/mesh/defaults/a?upstream=b&upstream=c&mesh-gateway=none \n',
 ]
 

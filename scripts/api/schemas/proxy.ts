@@ -12,6 +12,16 @@ export const meshGateway = exchanged(
   },
 )
 
+exchanged(
+  'TransparentProxy',
+  'Settings of a [transparent sidecar](../mesh/transparent.md).',
+  records.transparentProxy,
+  {
+    OutboundListenerPort: "The port to which the firewall redirects the application's calls. Default: 15001.",
+    DialedDirectly: unsupported,
+  },
+)
+
 exchanged('Expose', 'Paths that a proxy serves without mutual TLS.', records.expose, {
   Checks: "Exposes the paths of the service's HTTP and gRPC checks.",
   Paths: 'Further paths.',
@@ -55,7 +65,7 @@ exchanged(
 /** For the fields that registrations and config entries have in common. */
 export const proxyNotes = {
   EnvoyExtensions: unsupported,
-  TransparentProxy: unsupported,
+  TransparentProxy: 'Settings for the transparent mode.',
   Mode: 'Empty or `direct`.',
   MutualTLSMode: 'Empty or `strict`.',
   Config:
@@ -71,6 +81,7 @@ export const proxy = exchanged(
   records.serviceProxy,
   {
     ...proxyNotes,
+    Mode: 'Empty or `direct`, or for a sidecar [`transparent`](../mesh/transparent.md).',
     DestinationServiceName: 'The service that the proxy stands for.',
     DestinationServiceID: 'Its instance on the same agent.',
     LocalServiceAddress: 'Where the application listens. Default: `127.0.0.1`.',

@@ -1,5 +1,5 @@
 import { chain as chainRecord } from '../../../src/features/mesh/chain/chain.ts'
-import { returned, unsupported } from '../from-record.ts'
+import { returned } from '../from-record.ts'
 import { done, filter, operation, warnings, type Topic } from '../operation.ts'
 import { about, duration, either, flag, freeForm, integer, list, named, object, optional } from '../schema.ts'
 import { ofService } from '../schemas/catalog.ts'
@@ -46,7 +46,7 @@ const chain = returned(
     ServiceSubset: "Its subset's name.",
     MeshGateway: 'How calls reach it.',
     Subset: "Its subset's definition.",
-    TransparentProxy: unsupported,
+    TransparentProxy: 'Only Consul agents read it.',
     External: 'It has an `ExternalSNI`.',
     SNI: 'Its TLS server name.',
     Name: 'Its cluster in Envoy.',

@@ -72,6 +72,9 @@ export interface ServiceProxy {
   readonly LocalServiceAddress?: string
   readonly LocalServicePort?: number
   readonly LocalServiceSocketPath?: string
+  /** A transparent sidecar also takes calls to the virtual IPs of the services that intentions allow. */
+  readonly Mode?: '' | 'direct' | 'transparent'
+  readonly TransparentProxy?: { readonly OutboundListenerPort?: number }
   readonly Config?: Readonly<Record<string, unknown>>
   readonly Upstreams?: readonly Upstream[]
   readonly Expose?: { readonly Checks?: boolean; readonly Paths?: readonly ExposePath[] }

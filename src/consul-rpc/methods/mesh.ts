@@ -7,14 +7,15 @@ import { rowsOf } from './records.ts'
 const ofPeers = read('/v1/config/exported-services', () => ({}))
 
 /** An empty list would take away the upstreams of running proxies. After an error, they keep those that they have. */
-const transparent = refused('there are no transparent proxies; list the upstreams of each sidecar')
+const transparent = refused(
+  'transparent proxies reach only the virtual IPs that servers assign; put a destination into the catalog, behind a terminating gateway',
+)
 
 const federation = refused('datacenters cannot be joined through mesh gateways; use retry_join_wan')
 
 export const meshMethods: Methods = {
   'Internal.ExportedPeeredServices': ofPeers,
   'Internal.PeeredUpstreams': ofPeers,
-  'Internal.IntentionUpstreams': transparent,
   'Internal.IntentionUpstreamsDestination': transparent,
   'Internal.ServiceGateways': transparent,
   'Internal.AssignManualServiceVIPs': transparent,

@@ -59,7 +59,10 @@ test('the report says what stays behind, what is different, and what to type nex
   }
   const text = reportText(report)
   expect(text).toMatch(
-    /^Consul 1\.21\.4 at http:\/\/old:8500: datacenter dc1, 1 server, 1 client\n\nTo solve first:\n {2}\* Transparent proxies .*: invented-db-proxy on invented-external-1\n\nStays behind:\n/,
+    /^Consul 1\.21\.4 at http:\/\/old:8500: datacenter dc1, 1 server, 1 client\n\nStays behind:\n/,
+  )
+  expect(text).toMatch(
+    / {2}\* There is no 'connect redirect-traffic' .*: invented-db-proxy on invented-external-1\n/,
   )
   expect(text).toContain('  * jwt-provider: invented-provider\n')
   expect(text).not.toContain('  * service-defaults')
@@ -203,7 +206,7 @@ test('a config entry that uses a peer blocks, and one that uses a namespace does
 })
 
 test.each([
-  ['connect-proxy', { Mode: 'transparent' }, 'solve: Transparent proxies learn no new upstreams'],
+  ['connect-proxy', { Mode: 'transparent' }, 'different: Until their agents run Proconsul'],
   ['api-gateway', {}, 'solve: API gateways get listeners and routes only from'],
   [
     'connect-proxy',

@@ -26,7 +26,7 @@ export const inMesh: readonly Difference[] = [
         : theirs,
   },
   {
-    why: 'What needs transparent proxies or peering is refused, because it would have no effect.',
+    why: 'A central transparent mode and whatever needs peering are refused, because they would have no effect.',
     ours(theirs, { method, body }) {
       if (method !== 'PUT' || !body.includes('"Name":"unsupported"')) return theirs
       return refusal(500, /(Mode|Peer) = "(transparent|west)" is not supported: /)

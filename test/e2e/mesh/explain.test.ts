@@ -252,7 +252,7 @@ test.each([
   ['connect explain -format=xml web db', 2, '-format=xml: expected pretty or json'],
   ['connect expose -service=db -port=1', 1, '-ingress-gateway flag'],
   ['connect expose -ingress-gateway=a/edge -service=db -port=1', 1, 'no namespaces'],
-  ['connect redirect-traffic -proxy-uid=1234 -proxy-id=web', 1, 'does not have transparent proxies'],
+  ['connect redirect-traffic -proxy-uid=1234 -proxy-id=web', 1, 'the one rule in docs/mesh/transparent.md'],
 ])('%s is refused', async (line, code, text) => {
   expect(await proconsul(line)).toEqual({ code, stdout: '', stderr: expect.stringContaining(text) })
 })

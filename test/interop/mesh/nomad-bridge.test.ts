@@ -1,6 +1,6 @@
 /** Nomad runs a job with Envoy sidecars in bridge mode, with access control and its workloads' own tokens, as the manual says. */
 import { randomUUID } from 'node:crypto'
-import { readFileSync, symlinkSync } from 'node:fs'
+import { copyFileSync, mkdirSync, readFileSync, symlinkSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, expect, onTestFailed, test } from 'vitest'
 import { eventually } from '../../support/eventually.ts'
@@ -27,6 +27,8 @@ async function ask<T>(port: number, line: string, body?: object): Promise<T> {
 }
 const askAgent = <T>(line: string, body?: object): Promise<T> => ask(8500, line, body)
 const askNomad = <T>(line: string, body?: object): Promise<T> => ask(4646, line, body)
+
+const plugins = join(folder.path, 'cni')
 
 const sidecarTask = `
   sidecar_task {
@@ -96,9 +98,28 @@ job "shop" {
   }
 }`
 
+const transparentGroup = (name: string): string => `
+  group "${name}" {
+    network { mode = "bridge" }
+    service {
+      name = "${name}"
+      port = "8080"
+      connect {
+        sidecar_service {
+          proxy {
+            transparent_proxy { uid = "0" }
+          }
+        }
+        ${sidecarTask}
+      }
+    }
+    ${task(`echo ${name} > local/index.html; exec busybox httpd -f -p 127.0.0.1:8080 -h local`)}
+  }`
+
 async function startAgent(): Promise<void> {
   const config = `
-    acl { enabled = true, default_policy = "deny", tokens { initial_management = "${management}", agent = "${management}" } }
+    acl { enabled = true, default_policy = "deny", tokens { initial_management = "${management}", agent = "${management}", dns = "${management}" } }
+    addresses { dns = "${host.address}" }
     ports { grpc = 8502 }`
   const args = [
     'agent',
@@ -132,7 +153,7 @@ async function startNomad(): Promise<void> {
     plugin "raw_exec" { config { enabled = true } }
     client {
       network_interface = "eth0"
-      cni_path          = "/usr/lib/cni"
+      cni_path          = "/usr/lib/cni:${plugins}"
       # These ask the clouds for the machine that they run on.
       options { "fingerprint.denylist" = "env_aws,env_azure,env_digitalocean,env_gce" }
     }`
@@ -162,6 +183,8 @@ async function startNomad(): Promise<void> {
 
 beforeAll(async () => {
   need('/usr/lib/cni/bridge')
+  mkdirSync(plugins)
+  copyFileSync(join(import.meta.dirname, 'consul-cni.sh'), join(plugins, 'consul-cni'))
   await host.ready()
   await startAgent()
   await startNomad()
@@ -177,12 +200,15 @@ afterAll(async () => {
   folder.remove()
 })
 
-/** What the task of `web` gets from its upstream. */
-async function callApi(): Promise<string> {
-  const all = await askNomad<{ ID: string; TaskGroup: string }[]>('GET job/shop/allocations')
-  const network = all.find(({ TaskGroup }) => TaskGroup === 'web')?.ID ?? ''
-  return host.run('ip', 'netns', 'exec', network, 'curl', ...curl, 'http://127.0.0.1:9191/')
+/** Runs a command in the network of a group. */
+async function runIn(jobId: string, group: string, ...command: readonly string[]): Promise<string> {
+  const all = await askNomad<{ ID: string; TaskGroup: string }[]>(`GET job/${jobId}/allocations`)
+  const network = all.find(({ TaskGroup }) => TaskGroup === group)?.ID ?? ''
+  return host.run('ip', 'netns', 'exec', network, ...command)
 }
+
+/** What the task of `web` gets from its upstream. */
+const callApi = (): Promise<string> => runIn('shop', 'web', 'curl', ...curl, 'http://127.0.0.1:9191/')
 
 const intend = (Action: string): Promise<unknown> =>
   askAgent('PUT config', { Kind: 'service-intentions', Name: 'api', Sources: [{ Name: 'web', Action }] })
@@ -200,4 +226,26 @@ test('calls between the groups of a job follow the intentions, and its services 
     'the services are gone',
     async () => !/"(api|web)/.test(JSON.stringify(await askAgent('GET catalog/services'))),
   )
+})
+
+test('a job with transparent_proxy calls the virtual IP of another, while an intention allows it', async () => {
+  const allow = (Action: string): Promise<unknown> =>
+    askAgent('PUT connect/intentions/exact?source=front&destination=back', { Action })
+  for (const name of ['front', 'back']) {
+    const file = folder.write(`${name}.hcl`, `job "${name}" {${transparentGroup(name)}\n}`)
+    await host.run('nomad', 'job', 'run', '-detach', file)
+  }
+  // Port 53 answers only if Nomad has found the agent's DNS address, and has passed it to the plugin.
+  const lookup = ['dig', '+short', '+tries=1', `@${host.address}`, 'back.virtual.consul']
+  const address = await eventually('back has a virtual IP', async () =>
+    /^240\.\S+/.exec(await runIn('front', 'front', ...lookup).catch(String))?.at(0),
+  )
+  // Envoy runs as root here, so the rules let the calls of root pass.
+  const asNobody = ['setpriv', '--reuid=65534']
+  const call = (): Promise<string> =>
+    runIn('front', 'front', ...asNobody, 'curl', ...curl, `http://${address}/`).catch(String)
+  await allow('allow')
+  await eventually('front reaches back', async () => (await call()) === 'back\n')
+  await allow('deny')
+  await eventually('Envoy closes the connection', async () => /Empty reply|reset by peer/.test(await call()))
 })

@@ -25,9 +25,12 @@ function summariesOf(state: StateReader, gateways: readonly Gateway[]): Readonly
   }
   for (const name of names.inMesh) {
     const instances = state.connectInstances(name).run().value
+    const proxies = instances.filter(({ service }) => service.kind === 'connect-proxy')
     add(name, {
-      ConnectNative: instances.some(({ service }) => service.kind !== 'connect-proxy'),
-      ConnectedWithProxy: instances.some(({ service }) => service.kind === 'connect-proxy'),
+      ConnectNative: proxies.length < instances.length,
+      ConnectedWithProxy: proxies.length > 0,
+      TransparentProxy:
+        proxies.length > 0 && proxies.every(({ service }) => service.proxy?.mode === 'transparent'),
     })
   }
   for (const entry of gateways) {

@@ -92,7 +92,7 @@ function hasDefaults({ destinationType, destinationPeer }: Upstream): boolean {
   return destinationType !== 'prepared_query' && destinationPeer === ''
 }
 
-function mergeUpstream(upstream: Upstream, defaults: Config | undefined): Upstream {
+export function mergeUpstream(upstream: Upstream, defaults: Config | undefined): Upstream {
   if (!defaults || !hasDefaults(upstream)) return upstream
   const { mesh_gateway: gateway, ...config } = defaults
   return {

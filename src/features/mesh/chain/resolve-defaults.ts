@@ -5,7 +5,7 @@ import { upstreamLimits, type UpstreamConfig } from '../entries/kinds/service-de
 import { passiveHealthCheck } from '../entries/kinds/shared.ts'
 import { withFallback, type DefaultsRequest, type ResolvedDefaults } from './defaults.ts'
 
-type Config = ResolvedDefaults['proxyConfig']
+export type Config = ResolvedDefaults['proxyConfig']
 
 export function resolveDefaults(entries: Entries, request: DefaultsRequest): ResolvedDefaults {
   const global = entries.get('proxy-defaults', 'global')

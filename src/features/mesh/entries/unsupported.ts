@@ -12,7 +12,8 @@ const noSamenessGroups =
   'sameness groups are a Consul Enterprise feature; name each peer in exported-services, and fail over with a prepared query'
 const noPartitions =
   'partitions are a Consul Enterprise feature; remove it, and separate environments with namespaces'
-const noTransparency = 'transparent proxies are not supported; list the upstreams of each sidecar'
+const noTransparency =
+  'only a registration sets this mode; set it for each sidecar whose calls a firewall rule redirects'
 const noRawJson = 'raw JSON for Envoy listeners and clusters is not applied; remove it'
 const noJwt = 'proxies do not verify JWTs; verify them in the application, and remove the field'
 const noSds = 'API gateways take certificates only from entries; name them in TLS.Certificates of a listener'
@@ -153,7 +154,7 @@ function* inDefaults(entry: EntryOf<'service-defaults' | 'proxy-defaults'>): Can
   yield [
     'MutualTLSMode',
     only(entry.mutualTlsMode, 'permissive'),
-    'it needs transparent proxies, which are not supported; remove it',
+    'proxies always require mutual TLS; give other callers a port that bypasses the sidecar',
   ]
   yield [
     'EnvoyExtensions',
@@ -168,7 +169,7 @@ function* inServiceDefaults(entry: EntryOf<'service-defaults'>): Candidates {
   yield [
     'Destination',
     destination && { Addresses: destination.addresses, Port: destination.port },
-    'it needs transparent proxies, which are not supported; register the service in the catalog, behind a terminating-gateway',
+    'only virtual IPs lead into the mesh; register the service in the catalog, behind a terminating-gateway',
   ]
   yield ['RateLimits', entry.rateLimits, enterprise]
   if (upstreamConfig?.defaults) yield* inUpstream('UpstreamConfig.Defaults', upstreamConfig.defaults)

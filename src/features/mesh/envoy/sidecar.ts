@@ -28,6 +28,7 @@ import {
   usesHttp2,
 } from './settings.ts'
 import { leafSecret } from './tls.ts'
+import { inClusterOrder, transparentResources } from './transparent.ts'
 import { upstreamClusters, type Caller } from './upstream.ts'
 
 const localApp = 'local_app'
@@ -43,6 +44,8 @@ export function sidecarResources(state: SidecarState): Resource[] {
     publicListener(registration, mesh),
     ...exposedResources(registration),
     ...state.upstreams.flatMap((upstream) => upstreamResources(upstream, state)),
+    ...inClusterOrder(state.derived?.upstreams ?? [], (upstream) => clustersOf(upstream, state)),
+    ...(registration.proxy.mode === 'transparent' ? transparentResources(state) : []),
   ]
 }
 
@@ -192,15 +195,20 @@ function agentRanges(registration: Registration): EnvoyJson[] {
   ]
 }
 
-function upstreamResources(
-  { definition, state }: SidecarUpstream,
-  { registration, mesh }: SidecarState,
-): Resource[] {
+function upstreamResources(upstream: SidecarUpstream, sidecar: SidecarState): Resource[] {
+  const { definition, state } = upstream
   const [query] = state.targets.values()
   return [
-    ...upstreamClusters(state, callerOf(definition, mesh, registration.proxy.destinationServiceName)),
-    ...upstreamListener(registration, definition, mesh, state.chain ?? query?.sni ?? ''),
+    ...clustersOf(upstream, sidecar),
+    ...upstreamListener(sidecar.registration, definition, sidecar.mesh, state.chain ?? query?.sni ?? ''),
   ]
+}
+
+function clustersOf(
+  { definition, state }: SidecarUpstream,
+  { registration, mesh }: SidecarState,
+): readonly Resource[] {
+  return upstreamClusters(state, callerOf(definition, mesh, registration.proxy.destinationServiceName))
 }
 
 const callerOf = memoized(({ config }: Upstream, mesh: MeshEntry | undefined, service: string): Caller => ({

@@ -16,6 +16,7 @@ import {
 } from './facts.ts'
 import { linksTo } from './ingress.ts'
 import { isGrpc } from '../xds/status/running.ts'
+import { derivedUpstream, isTransparent } from './transparent.ts'
 import { hidden, instanceLabel, some } from './words.ts'
 
 const say = about('caller')
@@ -57,14 +58,15 @@ function unregistered(service: string): Instance {
 }
 
 /** Other spellings only count if no upstream has the exact spelling in the question. */
-export function upstreamsOf({ proxy }: Instance, destination: string): Upstream[] {
-  const all = proxy.upstreams.filter(
+export function upstreamsOf(instance: Instance, destination: string): Upstream[] {
+  const all = instance.proxy.upstreams.filter(
     (each) =>
       foldCase(each.destinationName) === foldCase(destination) &&
       each.destinationType !== 'prepared_query' &&
       each.destinationPeer === '' &&
       (each.localBindPort > 0 || each.localBindSocketPath !== ''),
   )
+  if (all.length === 0 && isTransparent(instance)) return [derivedUpstream(instance, destination)]
   const exact = all.filter(({ destinationName }) => destinationName === destination)
   return exact.length > 0 ? exact : all
 }
@@ -110,11 +112,12 @@ export function explainUpstream(sidecar: Instance, upstream: Upstream): Finding[
   const { destinationName, localBindSocketPath, localBindAddress, localBindPort } = upstream
   const address =
     localBindSocketPath || formatAddress({ host: localBindAddress || '127.0.0.1', port: localBindPort })
+  return [say('ok', `${instanceLabel(sidecar)} exposes ${destinationName} at ${address}`)]
+}
+
+export function explainQueries(sidecar: Instance): Finding[] {
   const queries = queriesOf(sidecar)
-  return [
-    say('ok', `${instanceLabel(sidecar)} exposes ${destinationName} at ${address}`),
-    ...(queries ? [say('unchecked', `calls through the prepared query ${queries} are not evaluated`)] : []),
-  ]
+  return queries ? [say('unchecked', `calls through the prepared query ${queries} are not evaluated`)] : []
 }
 
 const namesOf = (upstreams: readonly Upstream[]): string =>
@@ -128,8 +131,6 @@ export function withoutUpstream(sidecars: readonly Instance[], destination: stri
   const missing = `no upstream ${destination} in ${some(sidecars.map(instanceLabel))}`
   if (queriesOf(first))
     return say('unknown', `${missing}, but the prepared query ${queriesOf(first)} may lead there`)
-  if (first.proxy.mode === 'transparent')
-    return say('unknown', `${missing}, but a transparent proxy on an agent of Consul`)
   const others = namesOf(first.proxy.upstreams)
   const remedy = `add { destination_name = ${JSON.stringify(destination)}, local_bind_port = PORT } to the upstreams of the sidecar`
   return say('failed', `${missing}${others && `, only ${others}`}`, remedy)

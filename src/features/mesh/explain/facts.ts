@@ -6,6 +6,7 @@ import type { HeldLeaf, Roots } from '../ca/records.ts'
 import type { GatewayService } from '../catalog/gateway-service.ts'
 import type { Chain } from '../chain/chain.ts'
 import type { EntryOf } from '../entries/entry.ts'
+import type { AllowedService } from '../intentions/allowed.ts'
 import type { DefaultPolicy, Intention } from '../intentions/intention.ts'
 import type { Stream } from '../xds/status/running.ts'
 import type { HostReport } from '../xds/status/host-report.ts'
@@ -62,6 +63,8 @@ export interface Instance {
   readonly report?: HostReport | undefined
   /** Whether that report lists an unregistered Envoy that runs for the instance's service. */
   readonly hasStray?: boolean
+  /** Only for a transparent sidecar of the source: the destination, if it is among the services that it may call. */
+  readonly allowed?: Fact<AllowedService | undefined>
 }
 
 export type Instances = Fact<readonly Instance[]>

@@ -3,6 +3,7 @@
  * one. It sends the same requests as proxies do, so a client agent responds from its cache.
  */
 import { membersOf } from '../../../records/decode.ts'
+import { foldCase } from '../../../state/topics.ts'
 import { boundGateway, boundPath } from '../api-gateway/bound.ts'
 import { heldLeaves, roots } from '../ca/records.ts'
 import { gatewayServices, type GatewayService } from '../catalog/gateway-service.ts'
@@ -10,6 +11,7 @@ import { chainPath, readChain, type Chain } from '../chain/chain.ts'
 import { hasGatewayModes } from '../chain/gateway-modes.ts'
 import { entryFromJson, type EntryKind, type EntryOf } from '../entries/entry.ts'
 import { protocolOf } from '../envoy/settings.ts'
+import { allowedPath, allowedServices } from '../intentions/allowed.ts'
 import { defaultPolicyHeader, matchPath, readMatches } from '../intentions/intention.ts'
 import { gatewaysPath, modesPath } from '../mesh-gateways/routes.ts'
 import { isSilence, probePath } from '../watch/datacenter-loss.ts'
@@ -23,6 +25,7 @@ import {
   type Fact,
   type Facts,
   type GatewayFacts,
+  type Instance,
   type Instances,
   type MeshGatewayFacts,
   type Question,
@@ -31,6 +34,7 @@ import {
 import { lacksAlias } from './health.ts'
 import { Reader, type ReaderParts, type ReadSpec } from './reader.ts'
 import { instancesOf, localInstancesOf, rowContextIn, type LocalJson, type RowContext } from './rows.ts'
+import { isTransparent } from './transparent.ts'
 
 export interface GatherParts extends ReaderParts {
   /** When an agent runs the explanation, it provides these three facts itself. */
@@ -100,7 +104,7 @@ async function readAll(reader: Reader, parts: GatherParts, question: Question) {
     own('/v1/agent/connect/xds?all', (json) => json as readonly Stream[]),
     readEntry(reader, 'mesh', 'mesh'),
   ])
-  const local = localInstancesOf(await rowContext)
+  const local = await withAllowed(reader, localInstancesOf(await rowContext), question)
   const paths = chainPathsOf({ question, caller, local, streams }).slice(0, chainsMax)
   const chains = new Map(
     await Promise.all(paths.map(async (path) => [path, await reader.read(stale(path), readChain)] as const)),
@@ -172,11 +176,16 @@ function readLinks(
   )
 }
 
-async function readCaller(source: Source, { source: name }: Question): Promise<CallerFacts> {
-  const [inMesh, named] = await Promise.all([
+async function readCaller(source: Source, question: Question): Promise<CallerFacts> {
+  const name = question.source
+  const [proxies, named] = await Promise.all([
     readInstances(source, 'connect', name),
     readInstances(source, 'service', name),
   ])
+  const inMesh =
+    'value' in proxies
+      ? { ...proxies, value: await withAllowed(source.reader, proxies.value, question) }
+      : proxies
   const known =
     valueOf(named) ?? localInstancesOf(await source.rowContext).filter(({ service }) => service === name)
   const bound = known.some(({ kind }) => kind === 'api-gateway')
@@ -188,6 +197,34 @@ async function readCaller(source: Source, { source: name }: Question): Promise<C
     readEntry(source.reader, 'ingress-gateway', name),
   ])
   return { inMesh, named, bound, links, entry }
+}
+
+/** Sidecars with equal settings share one request and its result. */
+function withAllowed(reader: Reader, all: readonly Instance[], question: Question): Promise<Instance[]> {
+  const answers = new Map<string, ReturnType<typeof readAllowed>>()
+  const complete = async (instance: Instance): Promise<Instance> => {
+    if (!isTransparent(instance) || foldCase(instance.service) !== foldCase(question.source)) return instance
+    const key = `${instance.proxy.meshGateway.mode} ${instance.service}`
+    const answer = answers.get(key) ?? readAllowed(reader, instance, question.destination)
+    answers.set(key, answer)
+    return { ...instance, allowed: await answer }
+  }
+  return Promise.all(all.map(complete))
+}
+
+async function readAllowed(reader: Reader, { service, proxy }: Instance, destination: string) {
+  const policy = await reader.read(
+    stale(matchPath(service)),
+    (_, { headers }) => headers[defaultPolicyHeader],
+  )
+  if ('problem' in policy) return policy
+  const path = allowedPath(
+    { ...proxy, destinationServiceName: service },
+    policy.value === 'allow' ? 'allow' : 'deny',
+  )
+  return reader.read(stale(path), (json) =>
+    allowedServices.fromJson(json).find(({ name }) => foldCase(name) === foldCase(destination)),
+  )
 }
 
 /** Includes targets that the request does not reach, because one unreadable target holds back its whole chain. */

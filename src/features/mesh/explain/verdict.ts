@@ -4,6 +4,7 @@ import { withoutRouter } from '../api-gateway/chains.ts'
 import { chainPath, type Chain } from '../chain/chain.ts'
 import { withNormalPaths } from '../chain/spelling.ts'
 import type { HeaderModifiers } from '../entries/kinds/shared.ts'
+import { outboundLabel } from '../envoy/transparent.ts'
 import { listenerRoutesOf, type ListenerRoute } from './api-gateway.ts'
 import {
   branchesOf,
@@ -17,6 +18,7 @@ import {
 import {
   callersOf,
   chainPathOf,
+  explainQueries,
   explainUpstream,
   queriesOf,
   unknownCallers,
@@ -32,6 +34,7 @@ import { explainModes } from './mesh-gateways.ts'
 import { partiesOf, type Party } from './parties.ts'
 import { explainLimits } from './protocol.ts'
 import { Receivers, tooMany } from './receivers.ts'
+import { builtInRefusal, explainVirtualIp, isDerived } from './transparent.ts'
 import type { Program } from '../xds/status/running.ts'
 import { instanceLabel, roughly, some } from './words.ts'
 
@@ -131,7 +134,8 @@ function evaluateParty(facts: Facts, receivers: Receivers, party: Party): Judgem
     const targets = Object.values(valueOf(facts.chains.get(start.path))?.targets ?? {})
     const others = [...targets.map((target) => target.service), ...(start.listenerRoute?.names ?? [])]
     const names = [service, destination, ...others]
-    const listener = `${start.upstream?.destinationName ?? destination}:`
+    const label = isDerived(start.upstream) ? outboundLabel : (start.upstream?.destinationName ?? destination)
+    const listener = `${label}:`
     return atHost(facts, party, { service, names, listener }, allOf([...offer, whichever(cases, question)]))
   }
   if (instance.kind === '') return through([say('ok', `${service} handles mutual TLS itself`)], { path })
@@ -153,9 +157,13 @@ function evaluateParty(facts: Facts, receivers: Receivers, party: Party): Judgem
           headers: settingsOf(facts.caller, link)?.requestHeaders,
         }),
       )
-    : upstreamsOf(instance, destination).map((upstream) =>
-        through(explainUpstream(instance, upstream), { path: chainPathOf(upstream), upstream }),
-      )
+    : upstreamsOf(instance, destination).map((upstream) => {
+        const start = { path: chainPathOf(upstream), upstream }
+        const offer = isDerived(upstream)
+          ? explainVirtualIp(instance, destination, valueOf(facts.chains.get(start.path)))
+          : explainUpstream(instance, upstream)
+        return through([...offer, ...explainQueries(instance)], start)
+      })
   if (paths.length > 0) return sharedBy(paths)
   return withoutPath(isGateway ? explainListeners(facts) : [withoutUpstream(instances, destination)])
 }
@@ -169,6 +177,7 @@ function evaluateChain(facts: Facts, receivers: Receivers, start: Start): Judgem
       { targets: [plainTarget(destination)], request, description: undefined },
     )
   if (program === 'native') return direct()
+  if (program === 'built-in' && isDerived(upstream)) return allOf([builtInRefusal(destination)])
   const known = facts.chains.get(path) ?? { problem: 'the callers have too many different upstreams' }
   // The chain might lead to another service.
   if ('problem' in known)

@@ -13,6 +13,7 @@ import {
 } from '../../../consul-rpc/methods/method.ts'
 import { membersOf } from '../../../records/decode.ts'
 import { list } from '../../../records/types.ts'
+import { allowedServices } from './allowed.ts'
 import { intention, queryName } from './intention.ts'
 
 const root = '/v1/connect/intentions'
@@ -93,6 +94,11 @@ export const intentionMethods: Methods = {
         pathOf('/v1/internal/ui/gateway-intentions/{Name}', fieldsOf(listOf(fieldsOf(Match)['Entries'])[0])),
       (json) => ({ Intentions: packed(json) }),
     ),
+  ),
+  'Internal.IntentionUpstreams': strict(
+    read('/v1/internal/mesh/upstreams/{ServiceName}', (json) => ({
+      Services: allowedServices.fromJson(json).map(({ name }) => ({ Name: name })),
+    })),
   ),
   'Intention.Check': strict(
     read(

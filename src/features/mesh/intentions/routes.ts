@@ -28,6 +28,11 @@ export const intentionRoutes: readonly FeatureRoute<IntentionApi, MeshContext>[]
     get('/v1/internal/ui/gateway-intentions/', (api) => api.listForGateway, {
       permission: { resource: 'service', access: 'read', on: 'name-in-path' },
     }),
+    get('/v1/internal/mesh/upstreams/', (api) => api.listAllowed, {
+      permission: { resource: 'service', access: 'read', on: 'name-in-path' },
+      isCopied: true,
+      exposes: [matchPattern, '/v1/config/service-defaults/*'],
+    }),
     ...stamped(
       (api) => api.replayChange,
       [

@@ -4,6 +4,7 @@ import { bindFeatureRoutes, type Handlers } from '../../../api/routing/route.ts'
 import type { FeatureOnServer, ServerPorts } from '../../feature.ts'
 import { inPrimary, meshContext, type MeshOptions } from '../entries/primary.ts'
 import { isMeshEnabled, meshDisabled } from '../settings.ts'
+import { listAllowed } from './list-allowed.ts'
 import { refusal } from './parameters.ts'
 import * as reads from './reads.ts'
 import { intentionRoutes } from './routes.ts'
@@ -14,6 +15,7 @@ export { intentionMethods as consulMethods } from './consul-methods.ts'
 
 const api = {
   ...reads,
+  listAllowed,
   replayChange: writes.replayChange,
   putByNames: inPrimary(writes.putByNames),
   deleteByNames: inPrimary(writes.deleteByNames),

@@ -1,6 +1,7 @@
 /** What `migrate` reports about the proxies and gateways of a Consul cluster. Consul has merged their defaults into them. Pure. */
 import { about, type Findings, type Importance } from '../../../archive/finding.ts'
 import { emptyProxy, type ServiceProxy } from '../../../records/proxy.ts'
+import { transparencyFindings } from './transparency-findings.ts'
 
 type Applies = (proxy: ServiceProxy, kind: string, meta: Readonly<Record<string, string>>) => boolean
 type Rule = readonly [Importance, text: string, applies: Applies]
@@ -10,9 +11,14 @@ const rawJson = /^envoy_(public_listener|local_cluster|listener|cluster|listener
 
 const rules: readonly Rule[] = [
   [
-    'solve',
-    "Transparent proxies learn no new upstreams from Proconsul's servers, and reach only listed upstreams on its agents. List the Upstreams of",
+    'different',
+    'Until their agents run Proconsul, UpstreamConfig reaches only the listed upstreams of these transparent proxies',
     ({ mode }) => mode === 'transparent',
+  ],
+  [
+    'lost',
+    "There is no 'connect redirect-traffic' to restore the firewall rules of these transparent proxies after a reboot. Keep Consul's command, or bind the services to loopback and use the rule in docs/mesh/transparent.md",
+    ({ mode }, _, meta) => mode === 'transparent' && meta['external-source'] !== 'nomad',
   ],
   [
     'solve',
@@ -54,7 +60,12 @@ const rules: readonly Rule[] = [
   ],
 ]
 
-export const findings: Findings = (_, proxies) =>
+export const findings: Findings = (recordsOf, proxies) => [
+  ...transparencyFindings(recordsOf, proxies),
+  ...ruleFindings(recordsOf, proxies),
+]
+
+const ruleFindings: Findings = (_, proxies) =>
   rules.flatMap(([importance, text, applies]) => {
     const concerned = proxies.filter(({ proxy = emptyProxy, kind, meta = {} }) => applies(proxy, kind, meta))
     return about(

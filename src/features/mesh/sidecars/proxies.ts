@@ -10,7 +10,7 @@ import { meshFault, unsupportedSetting } from '../../../consul-json/proxy-rules.
 import { lastKnown } from '../../../follow/copy.ts'
 import { createFollow, decodeJson } from '../../../follow/follow.ts'
 import { SharedReplicas, type SharedQuery, type Subscription } from '../../../follow/shared-replicas.ts'
-import { isZero, type ServiceProxy } from '../../../records/proxy.ts'
+import { isZero, proxyKind, type ServiceProxy } from '../../../records/proxy.ts'
 import type { ServiceData } from '../../../records/service.ts'
 import { sameContent } from '../../../state/tables/same-content.ts'
 import type { AgentBasics, AgentPorts } from '../../feature.ts'
@@ -79,11 +79,12 @@ export class Proxies implements Completer {
     const { id } = service
     const defaults = this.#defaultsOf(id, defaultsPath(request))
     if (typeof defaults === 'string') return defaults
-    const { proxy, ...others } = mergeDefaults(service, defaults)
+    const { proxy, ...others } = mergeDefaults(service, withoutCentralMode(defaults))
     const { shown, warning } = this.#withExposedChecks(service, proxy)
     // The catalog would reject an invalid result. A definition file written for 0.3.0 may already be invalid by itself.
     const fault = meshFault({ ...others, proxy: shown })
-    this.#warn(id, fault ?? unsupportedSetting(proxy) ?? warning ?? proxyWarnings({ ...others, proxy })[0])
+    const unsupported = unsupportedSetting(proxy) ?? ignoredMode(service, defaults)
+    this.#warn(id, fault ?? unsupported ?? warning ?? proxyWarnings({ ...others, proxy })[0])
     if (fault && !meshFault(service)) return `its defaults are invalid: ${fault}`
     // The catalog also omits a `proxy` that has no values.
     return isZero(shown) ? others : { ...others, proxy: shown }
@@ -195,6 +196,20 @@ export class Proxies implements Completer {
     for (const { stop } of this.#followed.values()) stop()
     await Promise.all([this.#parts.saved.idle(), this.#parts.exposed.idle()])
   }
+}
+
+/**
+ * Entries from Consul may have the transparent mode, which release 0.10.0 ignored. If an upgrade brought it into
+ * effect, all sidecars of a host would compete for one port, and Envoy would reject all listeners but the first.
+ */
+function withoutCentralMode(defaults: ResolvedDefaults): ResolvedDefaults {
+  return defaults.mode === 'transparent' ? { ...defaults, mode: '' } : defaults
+}
+
+function ignoredMode({ kind, proxy }: ServiceData, defaults: ResolvedDefaults): string | undefined {
+  if (kind !== proxyKind && proxy?.mode === 'transparent') return 'only a sidecar can be transparent'
+  if (defaults.mode !== 'transparent' || proxy?.mode) return undefined
+  return 'Mode "transparent" in a config entry is ignored; set it in the registration of the sidecar'
 }
 
 function defaultsQuery(

@@ -41,6 +41,8 @@ export interface WatchParts extends FollowParts {
   readonly dnsDomains?: readonly string[]
   /** The address that the agent advertises. Exposed checks may come from there. */
   readonly agentAddress?: string
+  /** Whether transparent sidecars follow what their intentions allow. Only Envoy can serve that. */
+  readonly derivesUpstreams?: boolean
   /** Without it, a new watch applies a chain that the last one held back. */
   readonly keptChainsOf?: (owner: string) => KeptChains
 }
@@ -51,13 +53,13 @@ export function createMeshWatch(parts: WatchParts): MeshWatch {
     replicas: new SharedReplicas(follow, parts.log),
     lost: new LostDatacenters(follow, parts.log),
   }
-  const { dnsDomains = ['consul'], agentAddress, keptChainsOf } = parts
+  const { dnsDomains = ['consul'], agentAddress, keptChainsOf, derivesUpstreams = false } = parts
   return {
     watchProxy(request) {
       const { proxy } = request
       const keptChains = typeof proxy === 'string' ? keptChainsOf?.(`proxy ${proxy}`) : undefined
       return derive<ProxyState>(sources, request, (read, previous) =>
-        readProxy(read, { proxy, dnsDomains, agentAddress, keptChains }, previous),
+        readProxy(read, { proxy, dnsDomains, agentAddress, keptChains, derivesUpstreams }, previous),
       )
     },
     watchUpstream(request) {
@@ -78,6 +80,7 @@ interface ProxyOptions extends Pick<ProxyRequest, 'proxy'> {
   readonly dnsDomains: readonly string[]
   readonly agentAddress: string | undefined
   readonly keptChains: KeptChains | undefined
+  readonly derivesUpstreams: boolean
 }
 
 function readProxy(

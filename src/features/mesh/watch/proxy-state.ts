@@ -44,6 +44,19 @@ export interface SidecarState extends CommonState {
   readonly intentions: Intentions
   /** In registration order. */
   readonly upstreams: readonly SidecarUpstream[]
+  /** Only for a transparent Envoy, and only once the servers have said what it may call. */
+  readonly derived?: DerivedUpstreams
+}
+
+export interface DerivedUpstreams {
+  readonly upstreams: readonly DerivedUpstream[]
+  /** False while the chain of an allowed service cannot be read. */
+  readonly isComplete: boolean
+}
+
+/** A service that the intentions allow. If the registration lists it too, `definition` is the listed one. */
+export interface DerivedUpstream extends SidecarUpstream {
+  readonly virtualIp: string
 }
 
 export interface SidecarUpstream {

@@ -1,18 +1,26 @@
 /** A proxy's queries to its agent. Registry reads use `?stale`, so a client agent serves them from its cache. */
 import { decodeJson } from '../../../follow/follow.ts'
 import { apiRequest, isPartial, type ApiHandler } from '../../../ports/request.ts'
-import { serviceProxy } from '../../../records/proxy.ts'
+import { serviceProxy, type ServiceProxy } from '../../../records/proxy.ts'
 import { serviceFields } from '../../../records/service.ts'
 import { leaf, roots, type Leaf, type Roots } from '../ca/records.ts'
 import { gatewayServices, type GatewayService } from '../catalog/gateway-service.ts'
 import { chainPath, readChain, type Chain, type ChainOverrides, type ChainTarget } from '../chain/chain.ts'
 import type { Origin } from '../chain/gateway-modes.ts'
 import { entryFromJson, type EntryKind, type EntryOf } from '../entries/entry.ts'
+import { allowedPath, allowedServices, upstreamTo } from '../intentions/allowed.ts'
 import { defaultPolicyHeader, matchPath, readMatches, wildcard } from '../intentions/intention.ts'
 import { querySni, serviceUri } from '../names.ts'
 import { endpointsOf, isImported, type HealthRow } from './endpoints.ts'
 import type { Query } from './answers.ts'
-import type { Endpoint, Intentions, Registration, TargetState, UpstreamState } from './proxy-state.ts'
+import type {
+  DerivedUpstream,
+  Endpoint,
+  Intentions,
+  Registration,
+  TargetState,
+  UpstreamState,
+} from './proxy-state.ts'
 
 const escaped = (text: string): string => encodeURIComponent(text.toWellFormed())
 const quoted = JSON.stringify
@@ -97,6 +105,19 @@ async function allowsUnknownSource(Target: string, ask: ApiHandler): Promise<boo
   const { Authorized, Reason } = decodeJson(reply) as { Authorized: boolean; Reason: string }
   if (Reason.startsWith('Matched')) throw new Error('the agent still applies an earlier intention')
   return Authorized
+}
+
+export type Allowed = Omit<DerivedUpstream, 'state'>
+
+export function allowedQuery(proxy: ServiceProxy, { defaultAllow }: Intentions): Query<readonly Allowed[]> {
+  return {
+    subject: `the services that ${quoted(proxy.destinationServiceName)} may call`,
+    target: `${allowedPath(proxy, defaultAllow ? 'allow' : 'deny')}&stale`,
+    decode: (reply) =>
+      allowedServices
+        .fromJson(decodeJson(reply))
+        .map((each) => ({ virtualIp: each.address, definition: upstreamTo(each) })),
+  }
 }
 
 export function gatewayServicesQuery(gateway: string): Query<readonly GatewayService[]> {

@@ -1,21 +1,20 @@
 /** The part of the state that only a sidecar has. */
 import type { Upstream } from '../../../records/proxy.ts'
-import type { ChainOverrides } from '../chain/chain.ts'
 import { required } from './derive.ts'
-import type {
-  CommonState,
-  Registration,
-  SidecarState,
-  SidecarUpstream,
-  UpstreamState,
-} from './proxy-state.ts'
-import { chainQuery, intentionsQuery, leafQuery, preparedQuery } from './queries.ts'
+import { destinationOf, readDestination } from './destination.ts'
+import type { CommonState, SidecarState, SidecarUpstream } from './proxy-state.ts'
+import { intentionsQuery, leafQuery } from './queries.ts'
+import { readDerived } from './transparent.ts'
 import { keepIfSame } from './unchanged.ts'
-import { readUpstream, type Reading } from './upstream.ts'
+import type { Reading } from './upstream.ts'
+
+interface Sidecar extends Pick<CommonState, 'registration' | 'roots'> {
+  readonly derivesUpstreams: boolean
+}
 
 export function readSidecar(
   reading: Reading,
-  { registration, roots }: Pick<CommonState, 'registration' | 'roots'>,
+  { registration, roots, derivesUpstreams }: Sidecar,
   previous: SidecarState | undefined,
 ): Omit<SidecarState, keyof CommonState> | undefined {
   const { destinationServiceName: service, upstreams: definitions } = registration.proxy
@@ -33,50 +32,17 @@ export function readSidecar(
     return reading.isPending ? (previous?.upstreams.filter(isReplaced) ?? []) : []
   })
   if (!leaf || !intentions) return undefined
+  const caller = { proxy: registration.proxy, intentions: intentions.value, own }
+  const isTransparent = derivesUpstreams && registration.proxy.mode === 'transparent'
+  const derived = isTransparent ? readDerived(reading, caller, previous?.derived) : undefined
   return {
     kind: 'connect-proxy',
     leaf: leaf.value,
     intentions: intentions.value,
     upstreams: keepIfSame(previous?.upstreams, upstreams),
+    ...(derived && { derived }),
   }
 }
-
-const destinationOf = ({ destinationType, destinationName, datacenter }: Upstream): string =>
-  `${destinationType || 'service'} ${datacenter} ${destinationName}`
 
 const bindingOf = ({ localBindSocketPath, localBindAddress, localBindPort }: Upstream): string =>
   localBindSocketPath || `${localBindAddress}:${localBindPort}`
-
-interface Origin {
-  readonly own: Pick<Registration, 'datacenter'> & { readonly trustDomain: string }
-  readonly previous: UpstreamState | undefined
-}
-
-function readDestination(reading: Reading, upstream: Upstream, origin: Origin): UpstreamState | undefined {
-  const { own, previous } = origin
-  const name = upstream.destinationName
-  const datacenter = upstream.datacenter || own.datacenter
-  if (upstream.destinationPeer) {
-    // A local service with that name would be a different service.
-    reading.problems.add(
-      `the upstream ${JSON.stringify(name)} is left out: the mesh reaches no peers; call it directly, as NAME.service.PEER.peer.consul`,
-    )
-    return undefined
-  }
-  if (upstream.destinationType === 'prepared_query') {
-    return reading.optional(reading.read(preparedQuery({ name, datacenter }, own)))?.value
-  }
-  const overrides = { ...overridesOf(upstream), ...(datacenter !== own.datacenter && { datacenter }) }
-  const chain = reading.read(chainQuery(name, overrides))
-  const gatewayMode = upstream.meshGateway.mode
-  const discovery = { datacenter: own.datacenter, instances: 'connect', gatewayMode } as const
-  return readUpstream(reading, { name, chain, discovery, previous })
-}
-
-function overridesOf({ config }: Upstream): ChainOverrides {
-  const connectTimeoutMs = Number(config.connect_timeout_ms)
-  return {
-    ...(typeof config.protocol === 'string' && { protocol: config.protocol }),
-    ...(connectTimeoutMs > 0 && { connectTimeoutMs }),
-  }
-}

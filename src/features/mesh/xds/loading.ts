@@ -4,6 +4,7 @@ import type { MeshGatewayState, ProxyState, TerminatingState } from '../watch/pr
 import type { ResourceType } from '../envoy/resource.ts'
 import { envoyResources } from '../envoy/resources.ts'
 import { upstreamLabel } from '../envoy/sidecar.ts'
+import { isOutboundListener } from '../envoy/transparent.ts'
 import { unknownClusters } from '../envoy/upstream.ts'
 
 /** Whether a cluster holds another datacenter's gateways instead of a service's instances. */
@@ -20,7 +21,10 @@ function unknownSubsetClusters(state: TerminatingState | MeshGatewayState): stri
 
 /** If Envoy also kept the old instances of a cluster that is known to be empty, it would never fail over. */
 function unknownClustersOf(state: ProxyState): string[] {
-  if (state.kind === 'connect-proxy') return state.upstreams.flatMap((each) => unknownClusters(each.state))
+  if (state.kind === 'connect-proxy')
+    return [...state.upstreams, ...(state.derived?.upstreams ?? [])].flatMap((each) =>
+      unknownClusters(each.state),
+    )
   if (state.kind === 'terminating-gateway') return unknownSubsetClusters(state)
   if (state.kind !== 'mesh-gateway') return [...state.upstreams.values()].flatMap(unknownClusters)
   const datacenters = [...state.datacenters]
@@ -45,6 +49,9 @@ export function loadingIn(state: ProxyState): (type: ResourceType, name: string)
     if (type !== 'listener' && type !== 'route') return !isPresent
     // The services of a gateway share listeners and routes. Each upstream of a sidecar has its own.
     if (state.kind !== 'connect-proxy') return true
+    // All virtual IPs share one listener. A listed upstream may be unreadable for days, and must not freeze it.
+    const lacksDerived = state.registration.proxy.mode === 'transparent' && !state.derived?.isComplete
+    if (lacksDerived && (type === 'route' ? !isPresent : isOutboundListener(name))) return true
     return !isPresent && labels.some((label) => name === label || name.startsWith(`${label}:`))
   }
 }

@@ -4,6 +4,7 @@
  */
 import type { EncodedResource } from './encode.ts'
 import type { ResourceType } from '../envoy/resource.ts'
+import { isOutboundListener } from '../envoy/transparent.ts'
 
 export type Dialect = 'delta' | 'state-of-the-world'
 
@@ -234,8 +235,7 @@ export class Protocol {
     )
     // A changed cluster may aggregate new ones. It is in use immediately, and would fail while they are incomplete.
     const added = type === 'cluster' ? due.filter(({ name }) => !sent.has(name)) : []
-    // Envoy acknowledges a secret that it rejected before, so bisecting would reveal nothing.
-    const countMax = type === 'secret' ? 1 : subscription.resourcesMax
+    const countMax = Math.min(subscription.resourcesMax, batchSizeOf(type, snapshot))
     const changed = (added.length > 0 ? added : due).slice(0, countMax)
     if (changed.length === due.length) subscription.resourcesMax = Infinity
     // A client that waits for an absent resource would hold back its acknowledgements until a timeout.
@@ -270,6 +270,13 @@ export class Protocol {
       if (subscription?.names.has(name) && resources[dependent].has(name) && !subscription.rejected.has(name))
         subscription.awaited.add(name)
   }
+}
+
+function batchSizeOf(type: ResourceType, { resources }: Snapshot): number {
+  // Envoy acknowledges a secret that it rejected before, so bisecting would reveal nothing.
+  if (type === 'secret') return 1
+  // Envoy reads nothing while it builds clusters, not even a deny, and one intention can give a transparent proxy hundreds.
+  return type === 'cluster' && resources.listener.keys().some(isOutboundListener) ? 10 : Infinity
 }
 
 function refuseMoreNames(count: number, type: ResourceType): void {

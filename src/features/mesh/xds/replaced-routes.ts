@@ -5,6 +5,7 @@
  * without a successor gets no such routes, so its calls still end. Pure.
  */
 import type { Resource } from '../envoy/resource.ts'
+import { isOutboundListener } from '../envoy/transparent.ts'
 import type { Protocol, Request, Snapshot } from './protocol.ts'
 
 const rememberedMax = 4_096
@@ -28,6 +29,8 @@ export class ReplacedRoutes {
   #isLoading: Snapshot['isLoading']
   #served = ''
   #hasListenerRequest = false
+  /** Calls to a service's virtual IP use the routes of its listed upstream, and must never reach a successor. */
+  #isTransparent = false
 
   constructor(protocol: Pick<Protocol, 'namesOf'>) {
     this.#protocol = protocol
@@ -35,6 +38,9 @@ export class ReplacedRoutes {
 
   /** Returns the resources, together with the routes of the upstreams that they replace. */
   addTo(resources: readonly Resource[], isLoading: Snapshot['isLoading']): readonly Resource[] {
+    this.#isTransparent ||= resources.some(
+      ({ type, name }) => type === 'listener' && isOutboundListener(name),
+    )
     const listeners = resources.filter(({ routesNamed }) => routesNamed)
     for (const { name } of listeners) this.#remember(name)
     this.#listeners = new Map(listeners.map((each) => [partsOf(each.name).address, each]))
@@ -54,6 +60,7 @@ export class ReplacedRoutes {
     if (type === 'route') this.#forgetDrained()
     else if (type === 'listener' && !this.#hasListenerRequest) {
       this.#hasListenerRequest = true
+      this.#isTransparent ||= Object.keys(initialVersions).some(isOutboundListener)
       // The upstream may have changed while the agent was down, and only Envoy knows the former one.
       for (const name of Object.keys(initialVersions)) this.#remember(name)
     } else return false
@@ -77,6 +84,7 @@ export class ReplacedRoutes {
   #successors(): Map<string, Resource> {
     const subscribed = this.#protocol.namesOf('route')
     const successors = new Map<string, Resource>()
+    if (this.#isTransparent) return successors
     for (const [route, address] of this.#addresses) {
       if (address === undefined || this.#currentRoutes.has(route) || !subscribed.has(route)) continue
       const successor = this.#listeners.get(address)

@@ -61,6 +61,7 @@ export async function startXds(
     handler: unrecorded(api),
     dnsDomains,
     agentAddress: config.advertiseHost,
+    derivesUpstreams: true,
     keptChainsOf: (owner) => savedChains.of(owner),
   })
   const defaultToken = (): string => tokens?.get('default') ?? ''

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { emptyProxy } from '../../../../src/records/proxy.ts'
 import type { Command } from '../../../../src/state/index.ts'
 import { tokens } from '../../../support/access-control.ts'
 import { ask, registryWorld } from '../../../support/api-world.ts'
@@ -205,4 +206,20 @@ test('DNS finds the proxies of another datacenter, but not its virtual IPs', asy
     addressesIn(decodeReply(await responder.answerLater(encodeQuestion({ name, type }), false)))
   expect(await dig('web.connect.west.consul', 'SRV')).toEqual(['1 1 21000 n7.node.west.consul.'])
   expect([await dig('web.connect.consul', 'A'), await dig('web.virtual.west.consul', 'A')]).toEqual([[], []])
+})
+
+test('the summary of a service is transparent if all its sidecars are', async () => {
+  const transparent = (name: string, node: string): Command => {
+    const proxy = { ...emptyProxy, destinationServiceName: name, mode: 'transparent' }
+    return register({ ...sidecarOf(name), proxy }, node)
+  }
+  const mixed = [register(plain('db')), register(sidecarOf('db')), transparent('db', 'n2')]
+  const { get } = meshWorld([
+    register(plain('web')),
+    transparent('web', 'n1'),
+    register(native('api')),
+    ...mixed,
+  ])
+  const rows = (await get('internal/ui/services')).json as { Name: string; TransparentProxy: boolean }[]
+  expect(rows.filter((row) => row.TransparentProxy).map((row) => row.Name)).toEqual(['web'])
 })

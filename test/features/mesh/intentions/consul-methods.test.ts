@@ -65,3 +65,14 @@ test('chains have their durations in nanoseconds, and defaults come as bytes', a
     UpstreamConfigs: [{ Upstream, Config: { protocol: 'http', mesh_gateway: { Mode: 'local' } } }],
   })
 })
+
+test('a transparent proxy learns the names that its service may call', async () => {
+  const Intention = { SourceNS: 'default', SourceName: 'cron', DestinationName: 'mail', Action: 'allow' }
+  await call('Intention.Apply', { Op: 'upsert', Intention })
+  await call('Intention.Apply', {
+    Op: 'upsert',
+    Intention: { ...Intention, DestinationName: '*', Action: 'deny' },
+  })
+  const { result } = await call('Internal.IntentionUpstreams', { ServiceName: 'cron' })
+  expect(result).toMatchObject({ Services: [{ Name: 'mail' }] })
+})

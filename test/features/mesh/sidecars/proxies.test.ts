@@ -236,3 +236,17 @@ test('a refused token of a registration raises a condition with the proxy and th
   await answer(http)
   expect(followMonitor.conditions()).toEqual([])
 })
+
+test.each([
+  ['', ''],
+  ['transparent', 'transparent'],
+])(
+  'with the mode "%s", a central transparent mode is ignored, and a central port applies',
+  async (Mode, mode) => {
+    const { answer, register, shown } = await start()
+    const registered = register({ Mode })
+    await answer({ Mode: 'transparent', TransparentProxy: { OutboundListenerPort: 15_002 } })
+    await registered
+    expect(shown()).toMatchObject({ mode, transparentProxy: { outboundListenerPort: 15_002 } })
+  },
+)

@@ -118,7 +118,12 @@ test.each<[body: object, reason: string]>([
   [proxy({ Expose: { Paths: [{ ...path, Protocol: 'udp' }] } }), "protocol 'udp' not supported"],
   [proxy({ Config: JSON.parse('{"a":{"__proto__":1}}') as object }), '"__proto__" cannot be a key'],
   [proxy({ Mode: 'sideways' }), 'Proxy.Mode cannot be "sideways"'],
-  [proxy({ Mode: 'transparent' }), 'there are no transparent proxies'],
+  [proxy({ TransparentProxy: { DialedDirectly: true } }), 'DialedDirectly is not supported'],
+  [{ Kind: 'mesh-gateway', Name: 'g', Port: 1, Proxy: { Mode: 'transparent' } }, 'only a sidecar can be'],
+  [
+    { Kind: 'ingress-gateway', Name: 'g', Proxy: { TransparentProxy: { OutboundListenerPort: 1 } } },
+    'only a sidecar can be',
+  ],
   [proxy({ MeshGateway: { Mode: 'near' } }), 'use none or local or remote'],
   [proxy({ Config: { envoy_public_listener_json: '{}' } }), 'envoy_public_listener_json is not supported'],
   [proxy({ EnvoyExtensions: [{ Name: 'builtin/lua' }] }), 'there are no Envoy extensions'],
@@ -191,4 +196,10 @@ test.each<[string, object]>([
     text: expect.stringContaining(reason),
   })
   expect(await ids()).toEqual([])
+})
+
+test('a sidecar may be transparent, with its own outbound port', async () => {
+  const Proxy = { Mode: 'transparent', TransparentProxy: { OutboundListenerPort: 15_002 } }
+  expect((await register(withSidecar('web', { Proxy }))).status).toBe(200)
+  expect((await read('services'))['web-sidecar-proxy']).toMatchObject({ Proxy })
 })

@@ -294,3 +294,17 @@ describe('state of the world', () => {
     expect(envoy.ack('route', 'db')).toEqual(['cluster v2@1'])
   })
 })
+
+test('a transparent proxy gets its clusters ten at a time, a deny in between, and its listener after the last', () => {
+  const cluster = Array.from({ length: 25 }, (_, at) => `c${at}@1`).join(' ')
+  const countsIn = (lines: readonly string[]): number[] => lines.map((line) => words(line).length - 1)
+  const direct = new Client('delta', { cluster, listener: 'public_listener:a@1' })
+  expect(countsIn(direct.ask('cluster'))).toEqual([25])
+  const client = new Client('delta', { cluster, listener: 'transparent_listener:a@1', extension: 'rules@1' })
+  client.ask('extension', 'rules')
+  client.ack('extension')
+  expect(countsIn([...client.ask('cluster'), ...client.ask('listener')])).toEqual([10])
+  expect(client.change({ extension: 'rules@2' })).toEqual(['extension rules@2'])
+  expect(countsIn([...client.ack('cluster'), ...client.ack('cluster')])).toEqual([10, 5])
+  expect(client.ack('cluster')).toEqual(['listener transparent_listener:a@1'])
+})

@@ -69,3 +69,14 @@ test('after a restart of the agent, Envoy tells what was replaced, and keeps a r
   expect(replaced.noteRequest({ ...request, type: 'listener', initialVersions })).toBe(true)
   expect([change('b@1', true), change('b@1')]).toEqual(['b>b', 'b>b a>b'])
 })
+
+test.each(['has', 'had before the agent started'])(
+  'an Envoy that %s a transparent listener gets no replaced routes, because virtual IPs use them too',
+  (when) => {
+    const { replaced, change } = draining()
+    const name = 'transparent_listener:127.0.0.1:15001'
+    if (when === 'has') replaced.addTo([{ type: 'listener', name, json: {} }], undefined)
+    else replaced.noteRequest({ ...request, type: 'listener', initialVersions: { [name]: '1' } })
+    expect(['a@1', 'b@1'].map((each) => change(each))).toEqual(['a>a', 'b>b'])
+  },
+)

@@ -28,6 +28,7 @@ export interface Bootstrap {
   readonly adminAccessLogs: readonly EnvoyJson[]
   readonly ready: Address | undefined
   readonly config: BootstrapConfig
+  readonly isTransparent?: boolean
   readonly omitsDeprecatedTags: boolean
   readonly prometheus: {
     readonly path: string
@@ -79,6 +80,8 @@ export function bootstrapJson(bootstrap: Bootstrap): EnvoyJson {
       stats_tags: statsTags({ ...origin, omitsDeprecated: bootstrap.omitsDeprecatedTags }),
       use_all_default_tags: true,
     },
+    // Creating its statistics is much of a cluster's cost, and a transparent proxy never calls most of its clusters.
+    deferred_stat_options: bootstrap.isTransparent ? { enable_deferred_creation_stats: true } : undefined,
     stats_flush_interval: duration(config.flushIntervalMs),
     tracing: config.tracing,
     dynamic_resources: {

@@ -74,6 +74,7 @@ async function describe(kind: string | undefined, context: Context): Promise<Boo
       flags['no-central-config'] ? {} : (proxy.Proxy?.Config ?? {}),
       cli.environment,
     ),
+    isTransparent: proxy.Proxy?.Mode === 'transparent',
     omitsDeprecatedTags: flags['omit-deprecated-tags'] ?? false,
     prometheus,
   }

@@ -1,0 +1,117 @@
+/** Lists the upstreams of a transparent proxy: every name with a virtual IP that its intentions allow. */
+import type { Call } from '../../../api/call.ts'
+import { read, type RegistryContext } from '../../../api/reading/registry-context.ts'
+import type { Visibility } from '../../../api/reading/visibility.ts'
+import { gates } from '../../../base/format-level.ts'
+import { compareText } from '../../../base/order.ts'
+import { filterInSteps } from '../../../base/steps.ts'
+import { encodeRows } from '../../../consul-json/encode.ts'
+import type { ApiReply } from '../../../ports/request.ts'
+import type { Query, StateReader } from '../../../state/reader.ts'
+import { foldCase } from '../../../state/topics.ts'
+import { derivedQuery } from '../catalog/derived-query.ts'
+import { useDefaults } from '../catalog/queries.ts'
+import { resolveDefaults, type Config } from '../chain/resolve-defaults.ts'
+import type { Entries } from '../entries/entry.ts'
+import type { ServiceIntentions } from '../entries/kinds/service-intentions.ts'
+import { entriesOf, entriesThrough } from '../entries/table.ts'
+import { addressOf, ownersOf, virtualIpKey, virtualIps, type VirtualIp } from '../virtual-ips.ts'
+import { allowedService, type AllowedService } from './allowed.ts'
+import { decidingIntention } from './decision.ts'
+import { wildcard } from './intention.ts'
+import { refusal } from './parameters.ts'
+import { entriesNaming, intentionsOf } from './sources.ts'
+
+interface Caller {
+  readonly service: string
+  readonly defaultAllow: boolean
+  /** The mode of its proxy, with the defaults merged in. */
+  readonly meshGatewayMode: string
+}
+
+const visible: Visibility<readonly AllowedService[]> = {
+  isOpenTo: (authorizer) => authorizer.allowsAllBelow('service', 'read', ''),
+  partFor: (all, authorizer) => filterInSteps(all, ({ name }) => authorizer.allows('service', 'read', name)),
+}
+
+export function listAllowed(context: RegistryContext, call: Call): Promise<ApiReply> {
+  const { state } = context.registry
+  const { rest: service, query } = call
+  if (service === '') throw refusal('Missing service name')
+  // Below this level, a freed address goes to the next new name.
+  if (state.formatLevel < gates.transparentProxies)
+    throw refusal(
+      `transparent proxies need format level ${gates.transparentProxies}, but the cluster is at ${state.formatLevel}; upgrade all servers, and remove their format_level`,
+    )
+  const defaultAllow = (query.first('default-policy') ?? context.defaultPolicy) === 'allow'
+  return read(context, call, {
+    query: allowedQuery(state, { service, defaultAllow, meshGatewayMode: query.first('mesh-gateway') ?? '' }),
+    form: '',
+    cacheable: true,
+    visible,
+    permission: () => ({ resource: 'intention', access: 'read', name: service }),
+    encode: (rows) => encodeRows(rows, (row) => JSON.stringify(allowedService.toJson(row))),
+  })
+}
+
+function allowedQuery(state: StateReader, caller: Caller): Query<readonly AllowedService[]> {
+  return derivedQuery(`mesh upstreams ${JSON.stringify(caller)}`, (use) => {
+    const entries = entriesThrough(state, (query) => use(query)())
+    const guards = entriesNaming(entries, caller.service)
+    const names = use(state.serviceNames())
+    use(state.table(virtualIps).all())
+    useDefaults(state, use)
+    return () => described(state, caller, allowedAddresses(state, caller, guards), names().inMesh)
+  })
+}
+
+/** An intention with permissions counts as allowing, because the receiver decides each request. */
+function allowedAddresses(
+  state: StateReader,
+  caller: Caller,
+  guards: readonly ServiceIntentions[],
+): VirtualIp[] {
+  const { service: source, defaultAllow } = caller
+  const byDestination = Map.groupBy(
+    intentionsOf(guards, ({ name }) => name === source || name === wildcard),
+    ({ destinationName }) => foldCase(destinationName),
+  )
+  const mayCall = (destination: string): boolean => {
+    const candidates = [foldCase(destination), wildcard].flatMap((name) => byDestination.get(name) ?? [])
+    const intention = decidingIntention({ source, destination }, candidates)
+    return intention ? intention.action !== 'deny' : defaultAllow
+  }
+  const rows = state.table(virtualIps).rows()
+  const named = [...byDestination.keys()].toSorted(compareText)
+  const candidates = mayCall(wildcard)
+    ? rows.all()
+    : named.flatMap((name) => rows.get(virtualIpKey(name)) ?? [])
+  return candidates.filter(({ service }) => service.peer === '' && mayCall(service.name))
+}
+
+function described(
+  state: StateReader,
+  caller: Caller,
+  addresses: readonly VirtualIp[],
+  namesInMesh: readonly string[],
+): AllowedService[] {
+  // The address may have gone to another spelling first, but the caller checks the name in the receiver's certificate.
+  const spellings = new Map(namesInMesh.map((name) => [foldCase(name), name]))
+  const nameOf = ({ service }: VirtualIp): string => spellings.get(foldCase(service.name)) ?? service.name
+  const configs = configsOf(entriesOf(state), caller, addresses.map(nameOf))
+  const rows = state.table(virtualIps).rows()
+  return addresses.map((each) => ({
+    name: nameOf(each),
+    address: ownersOf(rows, each.offset).length === 1 ? addressOf(each) : '',
+    config: configs.get(nameOf(each)) ?? {},
+  }))
+}
+
+/** A gateway mode beats `UpstreamConfig.Defaults` only if the registration sets it, and not if the proxy has inherited it. */
+function configsOf(entries: Entries, caller: Caller, upstreams: readonly string[]): Map<string, Config> {
+  const { service } = caller
+  const inherited = resolveDefaults(entries, { service, upstreams: [] }).meshGateway.mode
+  const meshGatewayMode = caller.meshGatewayMode === inherited ? '' : caller.meshGatewayMode
+  const { upstreamConfigs } = resolveDefaults(entries, { service, upstreams, meshGatewayMode })
+  return new Map(upstreamConfigs.map(({ upstream, config }) => [upstream, config]))
+}

@@ -1,0 +1,137 @@
+/** From format level 10, a virtual IP never changes its owner. */
+import fc from 'fast-check'
+import { hash } from 'node:crypto'
+import { expect, test } from 'vitest'
+import { Conversion } from '../../../../src/archive/consul/index.ts'
+import { inConsulFormat } from '../../../../src/archive/consul/to-consul.ts'
+import { gates } from '../../../../src/base/format-level.ts'
+import { addressOf, hashedOffset, virtualIps } from '../../../../src/features/mesh/virtual-ips.ts'
+import type { Command, StateStore } from '../../../../src/state/index.ts'
+import { ask, registryWorld } from '../../../support/api-world.ts'
+import { allTables, newStore } from '../../../support/new-store.ts'
+import { deleteEntry, deregister, linking, native, plain, putEntry, register, sidecarOf } from './world.ts'
+
+const raise = (level: number): Command => ({ type: 'raise-format-level', level })
+const counting = raise(gates.transparentProxies - 1)
+const hashing = raise(gates.transparentProxies)
+
+function storeAfter(...commands: readonly Command[]): StateStore {
+  const store = newStore()
+  for (const command of commands) apply(store, command)
+  return store
+}
+
+const apply = (store: StateStore, command: Command): unknown => store.apply(store.applied + 2, command)
+
+function addressesIn(store: StateStore): Record<string, string> {
+  const rows = store.table(virtualIps).rows().all()
+  return Object.fromEntries(rows.map((row) => [row.service.name.toLowerCase(), addressOf(row)]))
+}
+
+function restored(chunks: readonly Buffer[], position: number): StateStore {
+  const store = newStore()
+  const restore = store.restore()
+  for (const chunk of chunks) restore.add(chunk)
+  restore.finish(position)
+  return store
+}
+
+test('the hash is part of the format, and ignores case', () => {
+  const store = storeAfter(hashing, register(native('API')), register(sidecarOf('db')))
+  expect(addressesIn(store)).toEqual({ api: '240.178.44.185', db: '240.180.110.5' })
+})
+
+test('a counted address outlasts its service, and a hashed one leaves nothing behind', () => {
+  const early = [counting, register(native('old')), register(native('gone')), deregister('gone')]
+  const store = storeAfter(...early, hashing, register(native('api')), deregister('old'), deregister('api'))
+  expect(addressesIn(store)).toEqual({ old: '240.0.0.1' })
+})
+
+test('the table has the topics of release 0.10.0, because snapshots list them', () => {
+  const table = storeAfter(counting).table(virtualIps)
+  const topics = [table.all(), table.get('/API'), table.where('offset', '1')].flatMap((query) => query.topics)
+  expect(topics).toEqual(['table:virtual IP', 'table:virtual IP//api', 'table:virtual IP'])
+})
+
+test('an address that Consul gave to two names loads, leads nowhere, and heals when one name returns', async () => {
+  const ours = storeAfter(counting, register(native('api')), register(native('db')))
+  const theirs = Buffer.concat([...inConsulFormat(allTables, ours.snapshot(), 'dc1')])
+  const secondAddress = Buffer.from('ffff00000002', 'hex')
+  theirs[theirs.indexOf(secondAddress) + secondAddress.length - 1] = 1
+  const conversion = new Conversion(
+    allTables,
+    (text) => hash('sha256', text, 'base64'),
+    () => {},
+  )
+  const { api, registry } = registryWorld()
+  while (registry.state.applied < ours.applied) registry.apply(hashing)
+  const restore = registry.state.restore()
+  for (const chunk of [...conversion.add(theirs), ...conversion.end()]) restore.add(chunk)
+  restore.finish(registry.state.applied)
+  registry.apply(hashing)
+  const list = async () => (await ask(api, 'GET /v1/internal/mesh/upstreams/web?default-policy=allow')).json
+  expect(await list()).toMatchObject([{ Address: '' }, { Address: '' }])
+  for (const command of [deregister('db'), register(native('db'))]) registry.apply(command)
+  expect(await list()).toMatchObject([{ Address: '240.0.0.1' }, { Address: '240.180.110.5' }])
+})
+
+/** Two names with the same first hash. Among 8 million addresses, a few thousand names are enough. */
+function collision(): readonly [string, string] {
+  const seen = new Map<number, string>()
+  for (let at = 0; ; at++) {
+    const name = `service-${at}`
+    const other = seen.get(hashedOffset(name, 0))
+    if (other) return [other, name]
+    seen.set(hashedOffset(name, 0), name)
+  }
+}
+
+const [first, second] = collision()
+
+test('after a collision, each name keeps its address, in whichever order they return', () => {
+  const store = storeAfter(hashing, register(native(first)), register(native(second)))
+  const before = addressesIn(store)
+  expect(before).toEqual({
+    [first]: addressOf({ offset: hashedOffset(first, 0) }),
+    [second]: addressOf({ offset: hashedOffset(second, 1) }),
+  })
+  const changes = [deregister(first), deregister(second), register(native(second)), register(native(first))]
+  for (const command of changes) apply(store, command)
+  expect(addressesIn(store)).toEqual(before)
+})
+
+const name = fc.constantFrom('web', 'Web', 'db', 'api', 'cache', first, second)
+const anyCommand: fc.Arbitrary<Command> = fc.oneof(
+  name.map((each) => register(plain(each))),
+  name.map((each) => register(native(each))),
+  name.map((each) => register(sidecarOf(each))),
+  name.map((each) => putEntry('service-defaults', each)),
+  name.map((each) => linking('out', each)),
+  name.map((each) => deregister(each)),
+  name.map((each) => deregister(`${each}-proxy`)),
+  name.map((each) => deleteEntry('service-defaults', each)),
+  fc.constantFrom(deregister(''), deleteEntry('terminating-gateway', 'out')),
+)
+const step = fc.oneof(
+  { weight: 9, arbitrary: anyCommand },
+  fc.constantFrom('save' as const, 'restore' as const),
+)
+
+test('from the rise on, no name changes its address and no address its name, whatever is deleted or restored', () => {
+  const steps = fc.array(step, { minLength: 20, maxLength: 60 })
+  const property = fc.property(fc.array(anyCommand, { maxLength: 15 }), steps, (early, late) => {
+    // The two names meet at once. A name that first appears while its rival is absent would take the address.
+    let store = storeAfter(counting, ...early, hashing, register(native(first)), register(native(second)))
+    let backup = [...store.snapshot()]
+    const pairs = new Set<string>()
+    for (const each of ['save' as const, ...late]) {
+      if (each === 'save') backup = [...store.snapshot()]
+      else if (each === 'restore') store = restored(backup, store.applied + 1)
+      else apply(store, each)
+      for (const pair of Object.entries(addressesIn(store))) pairs.add(pair.join(' '))
+    }
+    for (const side of [0, 1])
+      expect(new Set([...pairs].map((pair) => pair.split(' ')[side])).size).toBe(pairs.size)
+  })
+  fc.assert(property, { seed: 158, numRuns: 60 })
+})
