@@ -162,10 +162,16 @@ function evaluateParty(facts: Facts, receivers: Receivers, party: Party): Judgem
         const offer = isDerived(upstream)
           ? explainVirtualIp(instance, destination, valueOf(facts.chains.get(start.path)))
           : explainUpstream(instance, upstream)
-        return through([...offer, ...explainQueries(instance)], start)
+        return withoutMootDoubts(through([...offer, ...explainQueries(instance)], start), offer)
       })
   if (paths.length > 0) return sharedBy(paths)
   return withoutPath(isGateway ? explainListeners(facts) : [withoutUpstream(instances, destination)])
+}
+
+/** A deny also takes the name off a transparent sidecar's list, and is the only reason worth telling. */
+function withoutMootDoubts({ verdict, findings }: Judgement, offer: readonly Finding[]): Judgement {
+  const isMoot = (finding: Finding): boolean => finding.status === 'unknown' && offer.includes(finding)
+  return { verdict, findings: verdict === 'no' ? findings.filter((each) => !isMoot(each)) : findings }
 }
 
 function evaluateChain(facts: Facts, receivers: Receivers, start: Start): Judgement {

@@ -8,7 +8,7 @@ import {
   gatewayLinks,
   ingressInstances,
 } from '../../../../src/features/mesh/catalog/queries.ts'
-import { freeIps, virtualIps } from '../../../../src/features/mesh/virtual-ips.ts'
+import { freeIps, hashedOffset, virtualIps } from '../../../../src/features/mesh/virtual-ips.ts'
 import type { Command, StateStore } from '../../../../src/state/index.ts'
 import { aCheck, aNode } from '../../../state/builders.ts'
 import { ask } from '../../../support/api-world.ts'
@@ -132,7 +132,8 @@ test('virtual IPs go to Consul and come back', () => {
   back.apply(11, register(native('c')))
   back.apply(12, register(native('d')))
   const assigned = back.table(virtualIps).rows().all()
-  expect(assigned.map(({ service, offset }) => `${service.name} ${offset}`)).toEqual(['b 2', 'c 1', 'd 3'])
+  expect(assigned.map(({ offset }) => offset)).toEqual([2, hashedOffset('c', 0), hashedOffset('d', 0)])
+  expect(back.table(freeIps).rows().all()).toMatchObject([{ offset: 1 }, { offset: 2, isCounter: true }])
   expect(connectInstances(back, 'b').run().value).toHaveLength(1)
 })
 

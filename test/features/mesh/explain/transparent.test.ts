@@ -81,3 +81,8 @@ test.each<[string, Partial<Facts>, string, string]>([
   const text = explained({ ...web(), ...withAddresses(address), ...changes })
   expect([text.split('\n')[0], text]).toEqual([verdict, expect.stringContaining(finding)])
 })
+
+test('a deny is the only reason given, although it also takes the name off the list', () => {
+  const targets = new Map([['db', target([sidecar('db')], { Action: 'deny' })]])
+  expect(explained({ ...unlisted, ...withAddresses(address), targets })).not.toContain('unknown')
+})
