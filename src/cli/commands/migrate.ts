@@ -113,9 +113,10 @@ function withConsulToken(values: Values): Values {
 
 /** A password may contain commas, so logins are removed from the longest parts that can be one address. */
 function separate(typed: readonly string[]): readonly string[] {
-  const parts = typed.flatMap((each) => each.split(/,(?= *[a-z]+:\/\/)/i))
-  const lists = parts.flatMap((part) => part.split(/(?<=@[\w.:[\]-]{1,255}:\d{1,5}),/))
-  return lists
+  const beforeScheme = /,(?= *[a-z]+:\/\/)/gi
+  const afterHostAndPort = /(@[^@,]+:\d+),/g
+  return typed
+    .flatMap((each) => each.replaceAll(beforeScheme, '\n').replaceAll(afterHostAndPort, '$1\n').split('\n'))
     .flatMap((list) => withoutLogin(list.trim()).split(','))
     .map((address) => withoutLogin(address.trim()))
     .filter(Boolean)
