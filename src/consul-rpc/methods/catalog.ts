@@ -50,9 +50,12 @@ export const catalogMethods: Methods = {
   'Catalog.ListDatacenters': readPlain('/v1/catalog/datacenters'),
   'Catalog.ListNodes': read('/v1/catalog/nodes', (Nodes) => ({ Nodes })),
   'Catalog.ListServices': read('/v1/catalog/services', (Services) => ({ Services })),
-  'Catalog.ServiceList': read('/v1/catalog/services', (services) => ({
-    Services: Object.keys(services ?? {}).map((Name) => ({ Name })),
-  })),
+  // Only mesh gateways ask for this. The mesh knows no shared names, so it still calls their local instances.
+  'Catalog.ServiceList': read(
+    '/v1/catalog/services',
+    (services) => ({ Services: Object.keys(services ?? {}).map((Name) => ({ Name })) }),
+    () => ({ local: true }),
+  ),
   'Catalog.ServiceNodes': read(
     (args) =>
       hasAddress(args)

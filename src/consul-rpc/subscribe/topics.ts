@@ -108,6 +108,8 @@ const instancesAt = (base: string): Topic => ({
 
 const serviceNames: Topic = {
   path: () => '/v1/catalog/services',
+  // For mesh gateways, like `Catalog.ServiceList`.
+  options: '&local',
   rows: (answer) => Object.keys(JSON.parse(answer) as object),
   keyOf: (name) => name,
   event: (name, isGone) => ({ Service: { Op: Number(isGone), Name: name } }),

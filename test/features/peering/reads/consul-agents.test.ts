@@ -1,9 +1,15 @@
 import { loadSync, type ServiceDefinition } from '@grpc/proto-loader'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
+import { Cancellation } from '../../../../src/base/cancellation.ts'
+import { gates } from '../../../../src/base/format-level.ts'
+import { silentLogger } from '../../../../src/base/logger.ts'
+import { answerWith } from '../../../../src/consul-rpc/answer.ts'
 import { topics, type Topic } from '../../../../src/consul-rpc/subscribe/topics.ts'
 import { View } from '../../../../src/consul-rpc/subscribe/view.ts'
 import type { Event } from '../../../../src/gen/subscribe/Event.ts'
+import { exactly } from '../../../../src/server/consul-requests.ts'
+import { methods } from '../../../consul-rpc/all-methods.ts'
 import { ask, registryWorld } from '../../../support/api-world.ts'
 import { imported, peersIn } from './imports.ts'
 
@@ -39,4 +45,28 @@ test('a subscriber loses an instance before it gets its namesake from the other 
   expect(await eventsOf(peers.update('east', { sharedNames: ['web'] }))).toEqual(['remove local', 'add east'])
   expect(await eventsOf(peers.put(imported('web', 1, { status: 'warning' })))).toEqual(['add east'])
   expect(await eventsOf(peers.update('east', { sharedNames: [] }))).toEqual(['remove east', 'add local'])
+})
+
+test("a mesh gateway's list of services stays local, like the mesh", async () => {
+  const { api, registry } = registryWorld()
+  const peers = peersIn((command) => registry.write(command))
+  await registry.write({ type: 'raise-format-level', level: gates.listedNames })
+  const body = {
+    Node: 'n1',
+    Address: '10.0.0.1',
+    Service: { Service: 'web', Port: 80, Connect: { Native: true } },
+  }
+  await ask(api, 'PUT /v1/catalog/register', { body })
+  await peers.create('east', { sharedNames: ['web', 'db'] })
+  await peers.put(imported('db', 1))
+  await peers.update('east', { listedNames: ['db'] })
+  expect((await ask(api, 'GET /v1/health/connect/web')).json).toHaveLength(1)
+
+  const answer = answerWith(methods, exactly(api), silentLogger)
+  const call = (method: string) =>
+    answer({ method, sequence: 1, args: { Datacenter: 'dc1' } }, new Cancellation())
+  expect((await call('Catalog.ListServices')).result).toHaveProperty('Services.db')
+  expect((await call('Catalog.ServiceList')).result).toMatchObject({ Services: [{ Name: 'web' }] })
+  const { path, options = '' } = topics.get(7) as Topic
+  expect((await ask(api, `GET ${path('')}?dc=dc1${options}`)).json).toEqual({ web: [] })
 })
