@@ -5,6 +5,7 @@
  * name, the end of the share changed neither of them, and Traefik went on calling the peer.
  */
 import { compareKeys } from '../base/order.ts'
+import { overallCheck } from './overall-check.ts'
 import type {
   Answer,
   CatalogLists,
@@ -171,11 +172,17 @@ const arrivedIn = (sources: readonly Query<Instances>[]): Instances =>
 
 const checksByInstance = new WeakMap<ServiceInstance, Checks>()
 
-/** The same objects each time, because the feeds of caches compare rows by their identity. */
+/**
+ * An instance without checks gets a passing one. Otherwise a share of such instances could end without changing any
+ * list, if local ones with the same tags take over. The objects stay the same, because the feeds of caches compare
+ * rows by their identity.
+ */
 export function checksOf(instance: ServiceInstance): Checks {
-  const { checks, peer } = instance
-  const listed =
-    checksByInstance.get(instance) ?? checks.map((check) => ({ ...check, ...(peer && { peer }) }))
+  const known = checksByInstance.get(instance)
+  if (known) return known
+  const { service, checks, peer } = instance
+  const own = checks.length > 0 ? checks : [overallCheck(service, 'passing')]
+  const listed = own.map((check) => ({ ...check, ...(peer && { peer }) }))
   checksByInstance.set(instance, listed)
   return listed
 }

@@ -1,5 +1,6 @@
 /** Imported rows in the form of the catalog's instances. Pure. */
-import type { CheckRecord, CheckStatus, ServiceInstance, ServiceRecord } from '../../../state/records.ts'
+import { overallCheck } from '../../../state/overall-check.ts'
+import type { ServiceInstance } from '../../../state/records.ts'
 import type { ImportedInstance } from '../state/imports.ts'
 
 type Rows = readonly ImportedInstance[]
@@ -84,23 +85,3 @@ export const asShared = new InstanceLists((row) => {
       : { ...service.taggedAddresses, ...Object.fromEntries(others) }
   return { ...instance, service: { ...service, address: node.address, taggedAddresses } }
 })
-
-function overallCheck(service: ServiceRecord, status: CheckStatus): CheckRecord {
-  return {
-    node: service.node,
-    id: `${service.id}:overall-check`,
-    name: 'overall-check',
-    status,
-    notes: '',
-    output: '',
-    serviceId: service.id,
-    serviceName: service.name,
-    serviceTags: service.tags,
-    type: '',
-    interval: '',
-    timeout: '',
-    definition: {},
-    createIndex: service.createIndex,
-    modifyIndex: service.modifyIndex,
-  }
-}

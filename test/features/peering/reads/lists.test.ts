@@ -4,8 +4,10 @@ import { Cancellation } from '../../../../src/base/cancellation.ts'
 import { codeOf } from '../../../../src/base/error-code.ts'
 import { gates } from '../../../../src/base/format-level.ts'
 import type { PeeringPatch } from '../../../../src/features/peering/state/peerings.ts'
+import type { StateReader } from '../../../../src/state/reader.ts'
 import { ask, registryWorld } from '../../../support/api-world.ts'
 import { readEvents } from '../../../support/event-reader.ts'
+import { newStore } from '../../../support/new-store.ts'
 import { imported, peersIn } from './imports.ts'
 
 const shares = {
@@ -150,6 +152,27 @@ test('the deletion of the peering raises the index', async () => {
   await peers.delete('east')
   const { json, headers } = await get('catalog/services')
   expect([rowsOf(json), Number(headers['X-Consul-Index']) > before]).toEqual([['Web:near', 'db:near'], true])
+})
+
+test.each(['listed', 'ended'])('a snapshot keeps the lists of a %s share, and their indexes', async (how) => {
+  const { registry, peers, share } = await world()
+  await share('listed')
+  if (how === 'ended') await peers.delete('east')
+  const restarted = newStore()
+  const restore = restarted.restore()
+  for (const chunk of registry.state.snapshot()) restore.add(chunk)
+  restore.finish(registry.state.applied)
+  const answersOf = ({ discoveredLists: lists }: StateReader) =>
+    [lists.services(), lists.checksInState('any'), lists.serviceChecks('web')].map((query) => query.run())
+  expect(answersOf(restarted)).toEqual(answersOf(registry.state))
+})
+
+test('a listed instance without checks has one in the lists, so that the end of the share changes them', async () => {
+  const { peers, rows, share } = await world()
+  await peers.put(far({ status: 'none' }))
+  await share('listed')
+  expect(await rows('health/state/passing')).toEqual(['db', overall])
+  expect(await rows('health/checks/web')).toEqual([overall])
 })
 
 test('an awaited name is in no list, and its checks fail only if it is listed', async () => {
