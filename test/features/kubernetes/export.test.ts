@@ -1,6 +1,7 @@
 /** The way from the catalog into an imitation of Kubernetes. */
 import { expect, test } from 'vitest'
 import { withToken } from '../../../src/api/with-token.ts'
+import { gates } from '../../../src/base/format-level.ts'
 import { exportOf } from '../../../src/features/kubernetes/exports.ts'
 import { slices } from '../../../src/features/kubernetes/objects.ts'
 import { apiRequest } from '../../../src/ports/request.ts'
@@ -79,6 +80,21 @@ test('the instances of a shared name are not exported', async () => {
   await peers.put(imported('orders', 2, { Service: { Tags: ['k8s-export'] } }))
   await peers.update('east', { sharedNames: ['orders'] })
   await world.inTime(() => endpoints(world) === '')
+})
+
+test('the tag of a listed name asks for no export', async () => {
+  const world = await World.start()
+  await world.registry.write({ type: 'raise-format-level', level: gates.listedNames })
+  await register(world, 'orders-1')
+  const peers = peersIn((command) => world.registry.write(command))
+  await peers.create('east')
+  // A local service with this name would be reported, because Kubernetes does not allow it.
+  await peers.put(imported('old_mail', 2, { Service: { Tags: ['k8s-export'] } }))
+  await peers.update('east', { sharedNames: ['old_mail'], listedNames: ['old_mail'] })
+  const agent = world.agent({ exportNamespace: 'default' })
+  await world.inTime(() => endpoints(world) === '10.0.0.1:5000')
+  await world.pass(30_000, 1_000)
+  expect(agent.conditions()).toEqual([])
 })
 
 test('a Service without instances keeps its address for ten minutes, also across a change of the writer', async () => {
