@@ -107,3 +107,20 @@ test('an import without a shared name counts too, but a service that production 
   // dev still takes mail.
   await output('namespace delete -force infra')
 })
+
+test('the taker names the deleted source, and a new namespace of that name starts afresh', async () => {
+  const half = async () => (await ask('GET /ns/dev/v1/peering/ns-infra')).json
+  await becomes(async () => (await half()).State, 'TERMINATED')
+  expect((await half()).StreamStatus.LastError).toContain('the namespace infra was deleted')
+  expect((await ask('GET /ns/dev/v1/internal/ui/peers')).json).toMatchObject([{ Namespace: 'infra' }])
+
+  await output('namespace update -name=dev -production')
+  await output('namespace create -name=infra')
+  await output('namespace delete infra')
+
+  await output('namespace create -name=infra')
+  const mail = { Node: 'n', Address: '10.0.0.2', Service: { Service: 'mail' } }
+  await ask('PUT /ns/infra/v1/catalog/register', mail)
+  await output('services share -name=mail -from=infra -to=dev')
+  expect((await ask('DELETE /v1/namespace/infra?force')).status).toBe(409)
+})

@@ -223,6 +223,24 @@ test('a half that outlives the other namespace keeps its shared names, but not i
   expect(leader.peering('ns-dev')).toMatchObject({ state: 'TERMINATED', sharedNames: ['api'], exports: [] })
 })
 
+test('such a half names the deleted namespace, and is not written again', async () => {
+  const half = { state: 'ACTIVE', pairedNamespace: 'dev', sharedNames: ['api'], tokenHash: '' } as const
+  leader = new Leader().accept('east', half).lead()
+  await leader.pass()
+  const orphan = leader.peering()
+  expect(orphan).toMatchObject({ state: 'TERMINATED', pairedNamespace: 'dev' })
+  expect(leader.namespace.diagnosis.causeOf(orphan)).toMatch(/^the namespace dev was deleted; /)
+  await leader.pass(1_000)
+  expect(leader.peering()).toBe(orphan)
+})
+
+test('it forgets that namespace if an open token may bring another peer', async () => {
+  const half = { state: 'ACTIVE', pairedNamespace: 'dev', sharedNames: ['api'], tokenHash: 'open' } as const
+  leader = new Leader().accept('east', half).lead()
+  await leader.pass()
+  expect(leader.peering()).toMatchObject({ state: 'TERMINATED', pairedNamespace: '', tokenHash: 'open' })
+})
+
 test('a half stays, as terminated, if only its other half is deleted', () => {
   const own = new Leader()
   own.registry.apply(creation('dev'))

@@ -4,6 +4,7 @@ import { foldCase } from '../../../state/topics.ts'
 import { peeringTable, type Peering } from '../state/peerings.ts'
 import { isEntryInEffect, type Place } from './entry-in-effect.ts'
 import { exportsOf } from './exports.ts'
+import { isOrphan } from './status.ts'
 
 /** The state of each namespace, by name. */
 type States = ReadonlyMap<string, StateReader>
@@ -37,6 +38,7 @@ export interface Taker {
 export function takersOf(states: States, source: string): readonly Taker[] {
   const takes = (half: Peering): boolean =>
     half.pairedNamespace === source &&
+    !isOrphan(half) &&
     (half.sharedNames.length > 0 || Boolean(otherHalfOf(states, half)?.exports.length))
   return [...states].flatMap(([namespace, state]) =>
     peeringsOf(state)

@@ -45,12 +45,14 @@ export function nextStatus(
   return { state, stateSinceMs, downSinceMs, isDown: before.isDown || isOverdue }
 }
 
+const hasOpenToken = (each: Peering): boolean =>
+  isAcceptor(each) && (each.tokenHash !== '' || each.pendingHash !== '')
+
 /** The peer has deleted its half. */
 export function terminated(before: Peering, nowMs: number): PeeringPatch {
-  // A tool that replaces the peer's half asks us for a new token at about the same time. That token must stay valid.
-  const hasOpenToken = isAcceptor(before) && (before.tokenHash !== '' || before.pendingHash !== '')
   return {
-    ...(hasOpenToken ? { activeHash: '', pairedNamespace: '' } : withoutRole),
+    // A tool that replaces the peer's half asks us for a new token at about the same time. That token must stay valid.
+    ...(hasOpenToken(before) ? { activeHash: '', pairedNamespace: '' } : withoutRole),
     state: 'TERMINATED',
     stateSinceMs: nowMs,
     downSinceMs: before.downSinceMs || nowMs,
@@ -59,3 +61,12 @@ export function terminated(before: Peering, nowMs: number): PeeringPatch {
     awaited: [],
   }
 }
+
+/** The namespace of the other half was deleted. Its name stays for messages, unless a token may bring another peer. */
+export function orphaned(before: Peering, nowMs: number): PeeringPatch {
+  const pairedNamespace = hasOpenToken(before) ? '' : before.pairedNamespace
+  return { ...terminated(before, nowMs), exports: [], pairedNamespace }
+}
+
+export const isOrphan = ({ state, pairedNamespace }: Peering): boolean =>
+  state === 'TERMINATED' && pairedNamespace !== ''

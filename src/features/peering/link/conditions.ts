@@ -1,6 +1,7 @@
 /** What is wrong with the peerings of one namespace. Only the leader knows. */
 import type { Condition } from '../../../base/condition.ts'
 import type { Registry } from '../../../ports/registry.ts'
+import { isOrphan } from '../core/status.ts'
 import { excerpt } from '../protocol/peer-error.ts'
 import { roleOf, type Peering } from '../state/peerings.ts'
 import type { Links } from './links.ts'
@@ -35,6 +36,8 @@ export class Diagnosis {
     const { state, name } = peering
     const again = "peer again with a new token, or run 'proconsul peering delete'"
     if (state === 'ACTIVE' || state === 'PENDING') return undefined
+    if (isOrphan(peering))
+      return `the namespace ${peering.pairedNamespace} was deleted; run 'proconsul peering delete' to make its shared names local again, or create it again and repeat 'proconsul services share'`
     if (state === 'TERMINATED') return `the peer has deleted the peering; ${again}`
     if (role.kind === 'disconnected')
       return `it was restored from a backup, which brings back no secrets; ${again}`

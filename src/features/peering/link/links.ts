@@ -7,7 +7,7 @@ import type { Namespaces } from '../../../ports/namespaces.ts'
 import type { Registry } from '../../../ports/registry.ts'
 import type { Repeat } from '../../../server/leader/task-loop.ts'
 import { sameContent } from '../../../state/tables/same-content.ts'
-import { nextStatus, terminated } from '../core/status.ts'
+import { nextStatus, orphaned, terminated } from '../core/status.ts'
 import { atPeer, importTable } from '../state/imports.ts'
 import {
   hasImports,
@@ -132,8 +132,8 @@ export class Links {
     const fate = fateOfPair(namespaces, peering)
     if (fate === 'delete') return peerings.delete(peering)
     const isEnded = link.isTerminated || fate !== 'keep'
-    const status = isEnded ? terminated(peering, registry.nowMs()) : this.#statusOf(peering, link)
-    const patch = fate === 'orphan' ? { ...status, exports: [] } : status
+    const end = fate === 'orphan' ? orphaned : terminated
+    const patch = isEnded ? end(peering, registry.nowMs()) : this.#statusOf(peering, link)
     if (sameContent(peering, { ...peering, ...patch })) return
     // The other change wakes the next pass, which decides again.
     const isStored = await peerings.change(peering, patch, { modifyIndex: peering.modifyIndex })

@@ -4,6 +4,7 @@ import { statesOf, type Namespaces } from '../../../ports/namespaces.ts'
 import { isAgentsNode, isExternalNode } from '../../../state/catalog/agent-nodes.ts'
 import { hasOwnStore, namespaceTable } from '../../../state/namespaces/table.ts'
 import type { StateReader } from '../../../state/reader.ts'
+import { isOrphan } from '../core/status.ts'
 import { isDialer, peeringTable, type Peering } from '../state/peerings.ts'
 
 /** Undefined if the namespace does not exist. */
@@ -56,7 +57,7 @@ type Fate = 'keep' | 'terminate' | 'orphan' | 'delete'
  * that name would get them with its first `services share`.
  */
 export function fateOfPair(namespaces: Namespaces, own: Peering): Fate {
-  if (own.pairedNamespace === '') return 'keep'
+  if (own.pairedNamespace === '' || isOrphan(own)) return 'keep'
   const others = peeringsIn(namespaces, own.pairedNamespace)
   if (others?.some(({ id, peerId }) => id === own.peerId || peerId === own.id)) return 'keep'
   if (others && !isCreatedAgain(namespaces, own)) return 'terminate'

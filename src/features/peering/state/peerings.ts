@@ -58,7 +58,7 @@ const peering = record({
   isDown: internal(flag),
   /** The shared names that `shared-name-empty` reports. A new leader goes on reporting them. */
   emptyNames: internal(texts),
-  /** The namespace of the other half, if that is in this datacenter. */
+  /** The namespace of the other half, if that is in this datacenter. While `TERMINATED`, one that was deleted. */
   pairedNamespace: internal(text),
   ...dialerFields,
   ...acceptorFields,
