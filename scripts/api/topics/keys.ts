@@ -39,7 +39,7 @@ export const author = model('Author', 'The token that made a change.', {
   Description: 'Its description at that time.',
 })
 
-const version = model('KeyVersion', 'A [version](../reference/http-api.md#key-versions) of a key.', {
+const version = model('KeyVersion', 'A [version](../http-api.md#key-versions) of a key.', {
   ...membersOf(keyValue, 'Key', 'Namespace', 'LockIndex', 'Session', 'Expire', 'CreateIndex'),
   Time: orNull(time('When it was written, if that is known.')),
   Deleted: flag('The write deleted the key.'),
@@ -88,7 +88,7 @@ export const keys: Topic = {
           acquire: 'Writes only if this session holds or can take the [lock](../locks.md).',
           release: 'Writes and unlocks, if this session holds the lock.',
           expire: duration(
-            '[Deletes the key](../reference/http-api.md#key-expiry) unless it is written again within this time, from `1s` to `24h`.',
+            '[Deletes the key](../http-api.md#key-expiry) unless it is written again within this time, from `1s` to `24h`.',
           ),
         }),
       },
