@@ -168,6 +168,19 @@ test('the drain of a node says which namespaces it covers', async () => {
   expect(await agent.get('/v1/catalog/overrides?ns=prod')).toEqual([])
 })
 
+test("a host's silence shows in dev, but can be ended only in default", async () => {
+  await agent.put('/v1/agent/service/register?ns=dev', { Name: 'on-solo' })
+  await agent.put('/v1/health/silence?ns=default', { Node: 'solo', Reason: 'kernel', TTL: '1h' })
+  await open('nodes/solo?ns=dev')
+  await see('Whole host; end it in default')
+  expect(await button('End silence').count()).toBe(0)
+  await open('nodes/solo?ns=default')
+  await button('End silence').click()
+  await confirm()
+  await button('Silence').waitFor()
+  await agent.put('/v1/agent/service/deregister/on-solo?ns=dev')
+})
+
 test('a new limit keeps the metadata, and deleting a filled namespace takes its name', async () => {
   await open('namespaces?ns=prod')
   await button('Edit prod').click()

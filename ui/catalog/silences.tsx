@@ -125,7 +125,11 @@ function SilenceRow({
         {children}
         <OriginLine origin={silence} />
       </div>
-      <button onClick={confirm}>{say('endSilence')}</button>
+      {silence.IsOfHost ? (
+        <span class="kind">{say('silenceOfHost')}</span>
+      ) : (
+        <button onClick={confirm}>{say('endSilence')}</button>
+      )}
     </li>
   )
 }

@@ -225,5 +225,6 @@ export const texts = {
   silenceOfNode:
     'No alerts are sent for {name} or its instances during this time. Health and traffic are not affected.',
   endSilence: 'End silence',
+  silenceOfHost: 'Whole host; end it in default',
   silenceEnds: 'Alerts for {name} will resume, including failures that began during the silence.',
 } as const

@@ -214,5 +214,6 @@ export const texts: Translation<typeof english> = {
   silenceOfService: '在此期间，{name} 及其 Sidecar 的故障不会发送通知。健康状态和流量不受影响。',
   silenceOfNode: '在此期间，{name} 及其上实例的故障不会发送通知。健康状态和流量不受影响。',
   endSilence: '结束静默',
+  silenceOfHost: '整台主机；请在 default 中结束',
   silenceEnds: '{name} 的故障将重新发送通知，包括静默期间开始且仍未恢复的故障。',
 }
