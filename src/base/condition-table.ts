@@ -244,7 +244,7 @@ export const conditionTable = {
   ),
   'replication-needs-consent': action(
     'The datacenter used to be its own primary, and replicating from another would remove or replace its config entries or intentions. Config entry replication is paused',
-    '[Move or discard the entries](reference/datacenters.md#adding-a-primary-later)',
+    '[Move or discard the entries](datacenters.md#adding-a-primary-later)',
   ),
   'many-overrides': action(
     'Overrides have reached 90% of their limit. At the limit, only [urgent writes](limits.md#reserves-for-incidents) can add more',

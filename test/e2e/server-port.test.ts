@@ -1,4 +1,4 @@
-/** Tries each cell of the table "Threat model" in docs/reference/encryption.md that concerns gossip or the server port. */
+/** Tries each cell of the table "Threat model" in docs/encryption.md that concerns gossip or the server port. */
 import { once } from 'node:events'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { connect, createServer, type AddressInfo } from 'node:net'

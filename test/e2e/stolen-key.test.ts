@@ -1,4 +1,4 @@
-/** "Replace a stolen key" of docs/reference/encryption.md, while a client and a server with only the old key are members. */
+/** "Replace a stolen key" of docs/encryption.md, while a client and a server with only the old key are members. */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
