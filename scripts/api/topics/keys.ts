@@ -88,7 +88,7 @@ export const keys: Topic = {
           acquire: 'Writes only if this session holds or can take the [lock](../locks.md).',
           release: 'Writes and unlocks, if this session holds the lock.',
           expire: duration(
-            '[Deletes the key](../http-api.md#key-expiry) unless it is written again within this time, from `1s` to `24h`.',
+            '[Deletes the key](../http-api.md#keys-that-expire) unless it is written again within this time, from `1s` to `24h`.',
           ),
         }),
       },
