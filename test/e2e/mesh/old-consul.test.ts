@@ -27,6 +27,6 @@ test('an archive for an old release lacks virtual IPs, and is refused if an entr
   expect(existsSync(file)).toBe(false)
   expect(await save('-consul-version=1.9')).toMatchObject({
     code: 0,
-    stderr: expect.stringContaining('virtual IPs: 2'),
+    stderr: expect.stringContaining('virtual IPs: 1'),
   })
 })
