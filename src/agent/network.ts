@@ -60,7 +60,8 @@ export async function openNetwork(
   const link = new AgentLink({ log: log.child({ area: 'link' }), datacenter, credentials })
   shutdown.push(() => link.close())
   tls.onChange(() => link.renew())
-  const [servers, datacenters] = [new ServerDirectory(), new DatacenterDirectory(datacenter)]
+  const servers = new ServerDirectory()
+  const datacenters = new DatacenterDirectory(datacenter)
   return {
     certificates,
     autoEncrypt,

@@ -47,7 +47,8 @@ function addressesOf(config: AgentConfig, protocol: 'http' | 'https'): readonly 
 function openApi(config: AgentConfig): string[] {
   if (needsToken(config)) return []
   const { verifyIncoming } = config.tls.https
-  const [plain, secure] = [addressesOf(config, 'http'), addressesOf(config, 'https')]
+  const plain = addressesOf(config, 'http')
+  const secure = addressesOf(config, 'https')
   const places = [...plain, ...(verifyIncoming ? [] : secure)]
     .filter(({ host }) => isPublic(host))
     .map(formatAddress)

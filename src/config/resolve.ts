@@ -36,7 +36,8 @@ const enablingNames = [
 /** If files set both the old and the new name, Consul does not always pick the same one as we do. */
 function warnOfContradictions({ choices, warnings }: Resolver): void {
   for (const [older, key] of [...choices.schema.olderNames, ...enablingNames]) {
-    const [one, other] = [choices.writtenAs(older), choices.writtenAs(key)]
+    const one = choices.writtenAs(older)
+    const other = choices.writtenAs(key)
     if (one === undefined || other === undefined || typeof one === 'object' || one === other) continue
     warnings.push(
       `${older} is an older name of ${key}, but their values differ and only one is used; set them to the same value`,

@@ -75,7 +75,8 @@ function countFault(name: string, { length }: readonly unknown[]): string | unde
 }
 
 function upstreamsFault(upstreams: readonly Upstream[]): string | undefined {
-  const [destinations, addresses] = [new Set<string>(), new Set<string>()]
+  const destinations = new Set<string>()
+  const addresses = new Set<string>()
   for (const [at, upstream] of upstreams.entries()) {
     const fault = upstreamFault(upstream)
     if (fault) return `Proxy.Upstreams[${at}]: ${fault}`

@@ -195,7 +195,8 @@ function difference(
   if (before === after) return []
   const known = differences.get(after)?.get(before)
   if (known?.index === index) return known.value
-  const [old, kept] = [new Set(before), new Set(after)]
+  const old = new Set(before)
+  const kept = new Set(after)
   const changed = after.filter((each) => !old.has(each))
   const replaced = new Set(changed.map(keyOf))
   const removed = before.filter((each) => !kept.has(each) && !replaced.has(keyOf(each)))

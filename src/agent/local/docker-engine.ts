@@ -130,7 +130,8 @@ function tlsOptions({ folder, verify }: NonNullable<EngineAddress['tls']>): Clie
       throw error
     }
   }
-  const [cert, key] = [read('cert.pem'), read('key.pem')]
+  const cert = read('cert.pem')
+  const key = read('key.pem')
   return { ...trusting(read('ca.pem')), ...(cert && key && { cert, key }), rejectUnauthorized: verify }
 }
 

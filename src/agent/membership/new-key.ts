@@ -70,7 +70,8 @@ export class ConfiguredKey {
   #encryptedPools(): Parts[] {
     const { pools, keyrings, clock, log } = this.#parts
     return (['lan', 'wan'] as const).flatMap((name) => {
-      const [pool, ring] = [pools[name], keyrings[name]]
+      const pool = pools[name]
+      const ring = keyrings[name]
       return pool && ring
         ? [{ pool, ring, clock, log: name === 'wan' ? log.child({ area: 'wan' }) : log }]
         : []

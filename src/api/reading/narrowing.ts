@@ -157,7 +157,8 @@ export function joined<A, B, T>(
       return steps.length > 0 ? oneByOne(steps) : undefined
     },
     run() {
-      const [one, other] = [a.run(), b.run()]
+      const one = a.run()
+      const other = b.run()
       let both: { readonly value: T } | undefined
       return {
         index: Math.max(one.index, other.index),

@@ -56,7 +56,8 @@ export function readInstances(
 
 export function readNodeChecks(context: RegistryContext, call: Call): Promise<ApiReply> {
   noteName(call.rights.authorizer, 'node', nameOf(call, 'node name'))
-  const [{ state }, node] = [context.registry, nameOf(call, 'node name')]
+  const { state } = context.registry
+  const node = nameOf(call, 'node name')
   const checks = call.query.has('registered') ? state.registeredChecks(node) : state.nodeChecks(node)
   return readChecks(context, call, allOf(checks))
 }

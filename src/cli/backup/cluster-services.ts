@@ -65,7 +65,8 @@ export function changesOfClusterServices(
         printable(`${id} on ${node}${namespace ? ` in namespace ${namespace}` : ''}`),
       ),
     )
-  const [had, has] = [namesOf(before ?? []), namesOf(after)]
+  const had = namesOf(before ?? [])
+  const has = namesOf(after)
   const back = before
     ? 'These cluster services are back. Deregister those that no longer run, unless a check removes them'
     : 'The cluster could not list its services before. Applications without an agent must register again, unless they are among these'

@@ -194,7 +194,8 @@ function readEntry(json: unknown, at: number): Entry {
   const { key, flags, value, expire, namespace } = Object.fromEntries(fields) as {
     [Name in keyof Entry]?: unknown
   }
-  const [number, text] = [flags ?? 0, value ?? '']
+  const number = flags ?? 0
+  const text = value ?? ''
   const wrong = (problem: string): CliError => {
     const entry = `entry ${at + 1}${typeof key === 'string' ? ` (key ${key})` : ''}`
     return new CliError(`Cannot unmarshal data: ${entry}: ${problem}; nothing was written`)

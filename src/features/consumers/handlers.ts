@@ -212,7 +212,8 @@ const normalized = ({ topic, name }: Subject): Subject => ({
 
 /** The server that collects a list calls this endpoint with its own caller's token. */
 export async function readPart(context: ConsumersContext, call: Call): Promise<ApiReply> {
-  const [topic = '', name = ''] = [call.query.first('topic'), call.query.first('name')]
+  const topic = call.query.first('topic') ?? ''
+  const name = call.query.first('name') ?? ''
   if (!isTopic(topic))
     throw failure('api.bad-request', {
       reason: `invalid topic "${topic}": use service, services, key or missing`,

@@ -29,7 +29,8 @@ interface Details {
   readonly UpToDate?: boolean
 }
 
-const [text, flag] = [{ kind: 'text' }, { kind: 'flag' }] as const
+const text = { kind: 'text' } as const
+const flag = { kind: 'flag' } as const
 
 export const consumerFields: Fields = {
   Node: text,

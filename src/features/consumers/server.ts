@@ -32,7 +32,8 @@ export function openServerConsumers(
     (await callers?.of(secret))?.accessorId ?? ''
   const { datacenter } = config
   const recorder = readersMax > 0 ? new Recorder({ clock, datacenter, readersMax, accessorOf }) : undefined
-  const [inbox, recent] = [new Inbox(clock), new RecentReaders(clock)]
+  const inbox = new Inbox(clock)
+  const recent = new RecentReaders(clock)
   const cluster: handlers.ConsumersContext['cluster'] = () => {
     if (!joined) throw failure('link.busy', { reason: 'this server is still starting' })
     return joined

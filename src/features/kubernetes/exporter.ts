@@ -158,7 +158,9 @@ export class Exporter {
     const made = [...cluster.services.objects.values()]
       .filter((each) => each.namespace === namespace && isOwn(each, site))
       .map(({ name }) => name)
-    const [writes, problems, emptySinceMs] = [[] as Write[], [] as string[], new Map<string, number>()]
+    const writes = [] as Write[]
+    const problems = [] as string[]
+    const emptySinceMs = new Map<string, number>()
     // The service list cannot distinguish a deleted service from one that the token may no longer read.
     this.#followOnly(new Set([...tagged, ...made]))
     for (const name of new Set([...this.#followed.keys(), ...slicesOf.keys()])) {

@@ -43,7 +43,8 @@ export function splitByBacklog(changes: readonly Change[], queue: readonly Messa
   if (!changes.some((change) => change.serviceName !== '' && isQuiet(change))) return [changes]
   const queued = new Set(queue.flatMap((message) => message.changes.flatMap(orderKeys)))
   const mustWait = (change: Change): boolean => !isQuiet(change) && queued.has(serviceKey(change))
-  const [early, late] = [changes.filter((change) => !mustWait(change)), changes.filter(mustWait)]
+  const early = changes.filter((change) => !mustWait(change))
+  const late = changes.filter(mustWait)
   // `DedupKey` follows the first row, and one recovery must resolve both parts.
   const sharesKey = early[0] && late[0] && subjectKey(early[0]) === subjectKey(late[0])
   return sharesKey ? [early, late] : [changes]

@@ -111,7 +111,8 @@ export class RunningWatch {
     const { name, format } = this.watch
     for (const command of migrationOf(ledger.announced.where('watch', name)))
       if (this.#isActive) await registry.write(command)
-    const [announced, outages] = [ledger.announced.where('watch', name), ledger.outages.where('watch', name)]
+    const announced = ledger.announced.where('watch', name)
+    const outages = ledger.outages.where('watch', name)
     const sight = this.#sight
     const [ended] = inPortions(this.#endedOutages.due({ ...sight, announced, outages }))
     if (!ended || !this.#isActive) return

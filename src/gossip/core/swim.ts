@@ -85,10 +85,8 @@ export class Swim {
     this.remote = new RemoteStates(parts, this.#roster)
     this.#announcements = new Announcements(() => retransmitLimit(timing.retransmitMult, this.#poolSize))
     const { own, refutation, routine } = this.#announcements.queues
-    const [urgent, shared] = [
-      [own, refutation],
-      [routine, ...parts.queues],
-    ]
+    const urgent = [own, refutation]
+    const shared = [routine, ...parts.queues]
     for (const queue of [...urgent, ...shared]) queue.added = () => this.#resumeGossip()
     this.#sender = new PacketSender(parts.context, { urgent, shared })
     this.self = this.#roster.add(

@@ -67,7 +67,8 @@ class Flattener {
   #membersOf(map: YAMLMap): Members {
     const members: Members = new Map()
     for (const { key, value } of map.items) {
-      const [scalar, offset] = [this.#resolve(key), offsetOf(key)]
+      const scalar = this.#resolve(key)
+      const offset = offsetOf(key)
       this.#spend(0, offset)
       if (!isScalar(scalar) || !scalar.source?.trim()) throw new Refused('bad-name', offset)
       if (isTyped(scalar) && scalar.source === '<<') this.#merge(value, map, members, offset)

@@ -195,7 +195,8 @@ export class LocalNamespaces {
   async #load({ namespace, tools, conditions, shutdown }: Scope): Promise<LocalServices> {
     await this.#closing.get(namespace)
     const host = this.#root
-    const [config, catalog] = [configIn(this.#config, namespace), this.catalogIn(namespace)]
+    const config = configIn(this.#config, namespace)
+    const catalog = this.catalogIn(namespace)
     const inside = { namespace, host, isStart: !this.#host }
     const local = await openLocal({ ...this.#parts, tools, config, catalog }, inside)
     shutdown.push(() => local.stop(), followHostChecks(host, local))

@@ -51,7 +51,8 @@ export class Tables implements StateWriter {
   #formatLevel = firstLevel
 
   constructor(schema: Schema, watchers: Watchers, changes: Changes) {
-    const [scopes, { hash }] = [new Scopes(watchers, schema.permanentTopics), this]
+    const scopes = new Scopes(watchers, schema.permanentTopics)
+    const { hash } = this
     this.schema = schema
     this.watchers = watchers
     this.changes = changes

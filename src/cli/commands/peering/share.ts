@@ -33,7 +33,8 @@ export const share = agentCommand({
   errorPrefix: 'Error sharing the service',
   async run({ flags, api, cli }) {
     const service = required('name', flags.name)
-    const [from, to] = [required('from', flags.from), required('to', flags.to)]
+    const from = required('from', flags.from)
+    const to = required('to', flags.to)
     if (hasName(['*', 'consul'], service))
       throw new CliError(`${service} cannot be a shared name; name one of your own services`)
     expectNoListing(flags)

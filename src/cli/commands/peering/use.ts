@@ -23,7 +23,8 @@ export const use = agentCommand({
   },
   errorPrefix: 'Error changing the shared names',
   async run({ flags, api, cli }) {
-    const [peer, service] = [required('name', flags.name), required('service', flags.service)]
+    const peer = required('name', flags.name)
+    const service = required('service', flags.service)
     expectNoListing(flags)
     if (flags.remove) {
       const wasShared = await removeFromList(api, peer, 'SharedNames', service)

@@ -186,7 +186,8 @@ export class CachedReads {
     const { view, entry } = held
     const leftMs = (): number => Math.max(1, untilMs - this.#parts.clock.nowMs())
     const request = withWait(call.request, leftMs())
-    const [upstream, waiting] = [new Cancellation(), new Cancellation()]
+    const upstream = new Cancellation()
+    const waiting = new Cancellation()
     const forget = request.cancellation.onCancel(() => upstream.cancel())
     const forwarded = this.#forward({ ...request, cancellation: upstream })
     const isBack = (): boolean => view.isConfirmed(entry) && this.#accepted(held, call) !== undefined

@@ -209,7 +209,8 @@ export class Stream {
     if (!reply.stream) throw new Error(reply.body.toString())
     const lines = new LineReader<Message>()
     for await (const chunk of reply.stream) {
-      const [fromMs, untilMs] = [attempt.receivedAtMs, this.#parts.clock.nowMs()]
+      const fromMs = attempt.receivedAtMs
+      const untilMs = this.#parts.clock.nowMs()
       const intervalMs = attempt.contact?.intervalMs ?? confirmMs
       if (untilMs - fromMs > intervalMs + confirmMs) attempt.silence = { fromMs, untilMs }
       attempt.receivedAtMs = untilMs

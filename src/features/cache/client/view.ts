@@ -7,7 +7,8 @@ import { Stream, type StreamOwner, type StreamParts } from './stream.ts'
 /** An entry counts as confirmed until its next confirmation is overdue by this much. */
 const overdueMsMax = 2 * confirmMs
 /** New entries join the main stream after this time, or when there are this many. */
-const [recentMs, recentMax] = [3_000, 64]
+const recentMs = 3_000
+const recentMax = 64
 /** A negative result is cached for this long, because one DNS query may need it several times. */
 const sweepMs = 100
 /** The limit on missing names that are followed because they are requested repeatedly, not counting those with blocking queries. */

@@ -38,7 +38,8 @@ export class CertificateFiles {
 
   /** One file at a time, so a mount that hangs occupies only one thread. */
   async #read(): Promise<void> {
-    const [paths, found] = [[...this.#wanted], new Map<string, readonly Validity[]>()]
+    const paths = [...this.#wanted]
+    const found = new Map<string, readonly Validity[]>()
     this.#wanted.clear()
     this.#dueMs = Infinity
     for (const path of paths) found.set(path, validitiesIn(await textOf(path).catch(() => '')))

@@ -10,7 +10,8 @@ export type Config = ResolvedDefaults['proxyConfig']
 export function resolveDefaults(entries: Entries, request: DefaultsRequest): ResolvedDefaults {
   const global = entries.get('proxy-defaults', 'global')
   const own = entries.get('service-defaults', request.service)
-  const [first, last] = [global ?? emptyProxy, own ?? emptyProxy]
+  const first = global ?? emptyProxy
+  const last = own ?? emptyProxy
   const meshGateway = withFallback(last.meshGateway, first.meshGateway)
   const overrides = new Map(own?.upstreamConfig?.overrides.map((each) => [each.peer ? '' : each.name, each]))
   const configOf = (upstream: string): Config => ({

@@ -139,7 +139,8 @@ function* accept(
   json: unknown,
   { budget, label }: { readonly budget: Budget; readonly label?: string },
 ): Steps<ConfigEntry> {
-  const [kind, name] = [memberOf(json, 'kind'), memberOf(json, 'name')]
+  const kind = memberOf(json, 'kind')
+  const name = memberOf(json, 'name')
   const require = (id: EntryId): void => {
     const needed = writePermission(id)
     rights.require(needed.resource, needed.access, needed.name)
@@ -205,7 +206,8 @@ function* changesOf(call: Call, operations: ReturnType<typeof readBatch>): Steps
   for (const [at, { Set, Delete, CAS: cas }] of operations.entries()) {
     if (!Set === !Delete)
       throw failure('api.bad-request', { reason: `${errorPrefix}: [${at}] needs either Set or Delete` })
-    const [kind, name] = [memberOf(Set ?? Delete, 'kind'), decode.text(memberOf(Set ?? Delete, 'name'))]
+    const kind = memberOf(Set ?? Delete, 'kind')
+    const name = decode.text(memberOf(Set ?? Delete, 'name'))
     if (Delete) changes.push({ delete: idToDelete(kind, name), cas })
     else {
       const label = `[${at}] ${decode.text(kind)}/${name}`.slice(0, 200)

@@ -51,7 +51,8 @@ export async function open(server: ServerPorts): Promise<FeatureOnServer> {
   const unusable = new UnusableEntries(registry.state)
   server.conditions.add(() => unusable.conditions())
   server.conditions.add(gatewayConditions(registry))
-  const [defaultPolicy, { domain }] = [serverDefault(config, registry.state), config.dns]
+  const defaultPolicy = serverDefault(config, registry.state)
+  const { domain } = config.dns
   server.replicator?.add(replicatedEntries(registry))
   let cluster: ClusterPorts | undefined
   const older = { agentsBelow: (level: number): string[] => agentsBelow(level, cluster, config) }

@@ -30,7 +30,8 @@ export const exportsClaim = (state: State): ExportsClaim | undefined =>
 
 /** The entry, if it applies here in any role. */
 export function claimedExports(state: State): ExportedServices | undefined {
-  const [entry, claim] = [storedExports(state), exportsClaim(state)]
+  const entry = storedExports(state)
+  const claim = exportsClaim(state)
   return entry && claim && entry.modifyIndex > claim.leftoverIndex ? entry : undefined
 }
 

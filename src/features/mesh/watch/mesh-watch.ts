@@ -70,7 +70,8 @@ export function createMeshWatch(parts: WatchParts): MeshWatch {
     },
     watchIdentity: (request) =>
       derive<Identity>(sources, request, (read, previous) => {
-        const [roots, leaf] = [required(read(rootsQuery)), required(read(leafQuery(request.service)))]
+        const roots = required(read(rootsQuery))
+        const leaf = required(read(leafQuery(request.service)))
         return roots && leaf && keepIfSame(previous, { roots: roots.value, leaf: leaf.value })
       }),
   }

@@ -11,7 +11,8 @@ import { unknownClusters } from '../envoy/upstream.ts'
 const isOfDatacenter = (cluster: string): boolean => /^[^.]+\.internal\.[^.]+\.consul$/.test(cluster)
 
 function unknownSubsetClusters(state: TerminatingState | MeshGatewayState): string[] {
-  const [{ trustDomain }, { datacenter }] = [state.roots, state.registration]
+  const { trustDomain } = state.roots
+  const { datacenter } = state.registration
   return state.services.flatMap(({ name: service, resolver, endpoints, unknownSubsets = [] }) =>
     [...endpoints.keys()]
       .filter((subset) => unknownSubsets.includes(subset || (resolver?.defaultSubset ?? '')))

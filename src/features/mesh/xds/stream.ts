@@ -130,7 +130,8 @@ export class Stream {
 
   /** Undefined before the first request. */
   get status(): ProxyStatus | undefined {
-    const [admitted, server] = [this.#admitted, this.#feed?.server]
+    const admitted = this.#admitted
+    const server = this.#feed?.server
     return (
       this.#node && {
         node: this.#node,

@@ -62,7 +62,8 @@ function newSharedNames(
   given: readonly string[],
 ): readonly string[] {
   requireNames('SharedNames', given)
-  const [old, names] = [new Set(before.sharedNames), new Set(given.map(foldCase))]
+  const old = new Set(before.sharedNames)
+  const names = new Set(given.map(foldCase))
   requireSharing(rights, names.symmetricDifference(old))
   const owners = registry.state.table(peeringTable).rows()
   for (const name of names.difference(old)) {
@@ -104,7 +105,8 @@ function newExports(
   given: readonly string[],
 ): readonly string[] {
   requireNames('Exports', given)
-  const [old, names] = [new Set(before.exports), new Set(given)]
+  const old = new Set(before.exports)
+  const names = new Set(given)
   if (names.symmetricDifference(old).size > 0) rights.require('mesh', 'write')
   requireExporting(rights, registry.state, names.difference(old))
   return [...names]

@@ -103,15 +103,24 @@ export function* planImport(
   vacancies = 0,
 ): Steps<ImportPlan> {
   const wanted: RowWrite[] = []
-  for (const change of changed) yield wanted.push(update(change))
+  for (const change of changed) {
+    wanted.push(update(change))
+    yield
+  }
   const byHealth = added.toSorted((a, b) => healthRank[a.status] - healthRank[b.status])
-  for (const [at, row] of byHealth.entries())
-    yield wanted.push(addition(row, removed[at], at < removed.length + vacancies))
+  for (const [at, row] of byHealth.entries()) {
+    wanted.push(addition(row, removed[at], at < removed.length + vacancies))
+    yield
+  }
   const surplus: RowWrite[] = []
-  for (const row of removed.slice(added.length)) yield surplus.push(removal(row))
+  for (const row of removed.slice(added.length)) {
+    surplus.push(removal(row))
+    yield
+  }
 
   let free = surplus.reduce((bytes, { growth }) => bytes - growth, room.bytes)
-  const [fitting, fallbacks]: [RowWrite[], RowWrite[]] = [[], []]
+  const fitting: RowWrite[] = []
+  const fallbacks: RowWrite[] = []
   for (const write of wanted) {
     const fits = write.growth <= Math.max(0, free + (write.isAddition ? 0 : room.reserveBytes))
     if (fits) free -= write.growth

@@ -33,7 +33,8 @@ export function importRow(bytes: Buffer, name: string, place: ImportPlace): Impo
   if (bytes.length > instanceBytesMax) throw invalid(`it is larger than ${formatBytes(instanceBytesMax)}`)
   const { Node, Service, Checks = [] } = decode('Instance', bytes)
   if (Service?.Kind) return undefined
-  const [node, service] = [readNode(Node), serviceOf(Service)]
+  const node = readNode(Node)
+  const service = serviceOf(Service)
   if (!node || !service) throw invalid('it has no node name or no ID')
   if (foldCase(service.name) !== name) throw invalid(`it belongs to "${excerpt(service.name, 64)}"`)
   if (![node.name, service.name, service.id].every(isName))

@@ -18,7 +18,8 @@ export function* storable(all: readonly ServiceInstance[]): Steps<Storable> {
   let omission: string | undefined
   for (const instance of all) {
     const omit: Omit = (what, why) => (omission ??= `${what} of ${excerpt(instance.service.id, 64)} (${why})`)
-    yield instances.push(withValidNodeId(withValidMetadata(instance, omit), omit))
+    instances.push(withValidNodeId(withValidMetadata(instance, omit), omit))
+    yield
   }
   return { instances, omission }
 }

@@ -26,7 +26,8 @@ export async function connect(target: CallTarget, { address, clock, life }: Atte
   const controller = new AbortController()
   const abort = (): void =>
     controller.abort(new PeerError('unreachable', `no answer within ${connectMs / 1_000} s`))
-  const [cancelTimer, forget] = [clock.after(connectMs, abort), life.onCancel(abort)]
+  const cancelTimer = clock.after(connectMs, abort)
+  const forget = life.onCancel(abort)
   const { signal } = controller
   try {
     const destination = { ...(parseAddress(address, 0) as Address), noDelay: true }

@@ -114,7 +114,8 @@ export class Link {
 
   /** A refused dialer tries again every few seconds, so after a minute without that, it is gone. */
   get contest(): Contest | undefined {
-    const [stream, refusal] = [this.#stream, this.#refusal]
+    const stream = this.#stream
+    const refusal = this.#refusal
     if (!stream || !refusal || this.#parts.clock.nowMs() - refusal.atMs >= toleratedMs) return undefined
     return { holder: stream.address, refused: refusal.address }
   }

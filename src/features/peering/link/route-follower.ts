@@ -42,7 +42,8 @@ export class RouteFollower {
 
   /** An unusable list is ignored, because storing it would end the link at its next reconnection. */
   async #store(): Promise<void> {
-    const [roots, addresses] = [this.#roots, this.#addresses]
+    const roots = this.#roots
+    const addresses = this.#addresses
     const patch: PeeringPatch = {
       ...(areRoots(roots) && { roots }),
       ...(addresses.length > 0 && areAddresses(addresses) && { addresses }),

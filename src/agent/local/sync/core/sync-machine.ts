@@ -308,7 +308,8 @@ export class SyncMachine {
   /** `read`: set if this pass began with a read, even a denied one. */
   #write(read: { readonly before: NodeContents | undefined } | undefined): void {
     const { tokens, random } = this.#inputs
-    const [local, known] = [this.#inputs.local(), this.#known]
+    const local = this.#inputs.local()
+    const known = this.#known
     invariant(known, 'the sync reads the catalog before it writes')
     const differences = this.#differences(local, known)
     // Only a successful read can reveal what others have changed.

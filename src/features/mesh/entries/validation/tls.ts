@@ -5,7 +5,8 @@ import type { MeshEntry, MeshTls } from '../kinds/mesh.ts'
 import { oneOf, type Problems } from './rules.ts'
 
 const versions = ['TLSv1_0', 'TLSv1_1', 'TLSv1_2', 'TLSv1_3']
-const [tls12, tls13] = [2, 3]
+const tls12 = 2
+const tls13 = 3
 
 const ciphers = ['AES_128_GCM_SHA256', 'AES_256_GCM_SHA384', 'AES_128_CBC_SHA', 'AES_256_CBC_SHA']
 const cipherSuites = [
@@ -85,7 +86,8 @@ export function builtInOffer(tls: MeshEntry['tls'], direction: 'incoming' | 'out
 
 /** Why no handshake between two Envoys could succeed. */
 export function meshHandshakeFault(tls: MeshEntry['tls']): string | undefined {
-  const [server, client] = [envoyOffer(tls, 'incoming'), envoyOffer(tls, 'outgoing')]
+  const server = envoyOffer(tls, 'incoming')
+  const client = envoyOffer(tls, 'outgoing')
   const version = Math.min(server.max, client.max)
   if (version < Math.max(server.min, client.min))
     return `Incoming allows versions ${rangeOf(server)}, and Outgoing ${rangeOf(client)}; set TLSMinVersion and TLSMaxVersion so that they share one`
