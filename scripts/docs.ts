@@ -34,7 +34,7 @@ export const pages = [
   'filters',
   'metrics',
   'backups',
-  'reference/mesh-proxy',
+  'mesh/proxy',
 ].map((name) => join(import.meta.dirname, `../docs/${name}.md`))
 
 /** Files that are generated as a whole, by their paths in the repository. */

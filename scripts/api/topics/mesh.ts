@@ -113,7 +113,7 @@ const link = returned('GatewayService', 'A service that a gateway serves.', gate
 
 const proxyStatus = model(
   'ProxyStatus',
-  'The [state of a proxy](../reference/mesh-proxy-status.md) or gRPC application on this agent.',
+  'The [state of a proxy](../mesh/proxy-status.md) or gRPC application on this agent.',
   {
     ProxyID: 'Its ID.',
     Service: 'The service or gateway that it stands for.',
