@@ -64,6 +64,7 @@ const generated: Readonly<Record<string, string>> = {
   commands: helps.map(([name, help]) => describe(name, help)).join('\n\n'),
   'flags for reaching an agent': flagTable({ ...reachFlags, ...clusterFlags }),
   settings: listSettings(),
+  'settings that reload': listReloading(),
   'settings refused': listForeign('refused'),
   'settings without effect': listForeign('no-effect'),
   'settings accepted': listForeign('moot'),
@@ -152,6 +153,14 @@ function listSettings(): string {
     return `### ${title}\n\n${table(head, rows)}`
   })
   return tables.join('\n\n')
+}
+
+function listReloading(): string {
+  const rows = [...settingSections(schema)].flatMap(([title, found]) => {
+    const keys = found.filter(({ key }) => schema.settings.get(key)?.reloads).map(({ key }) => code(key))
+    return keys.length > 0 ? [[title, keys.join(', ')]] : []
+  })
+  return table(['Section', 'Settings'], rows)
 }
 
 /** One paragraph per reason. */

@@ -94,7 +94,7 @@ export const remedies: Readonly<Record<FailureCode, string>> = {
   'mesh.sign-rate':
     'Agents retry automatically. If the error persists, raise `CSRMaxPerSecond` in the [CA configuration](reference/mesh-certificates.md#configuration).',
   'mesh.needs-proof':
-    'Agents running 0.5.0 or later handle this automatically. Older agents cannot get certificates from [Vault](mesh/vault.md).',
+    '[Upgrade](upgrading.md) the requesting agent, which cannot get certificates from [Vault](mesh/vault.md).',
   'service.id-ambiguous':
     'Give each instance and check its own ID, or send the request from its host. See [which instance a request reaches](hosts-without-an-agent.md#which-instance-a-request-reaches).',
   'service.id-taken':

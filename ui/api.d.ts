@@ -6710,7 +6710,7 @@ export interface Namespace {
   }
   /** The limit of its size: at least 1 MiB, or 0 for a quarter of the quota. `default` has none. */
   MaxBytes: number
-  /** It cannot be deleted, and the web UI marks it. Needs format level 9. Responses omit `false`. */
+  /** It cannot be deleted, and the web UI marks it. Responses omit `false`. */
   Production?: boolean
   /** Only in reads with `operator:read`. */
   Usage?: NamespaceUsage
@@ -6737,7 +6737,7 @@ export interface NamespaceInput {
   }
   /** The limit of its size: at least 1 MiB, or 0 for a quarter of the quota. `default` has none. */
   MaxBytes?: number
-  /** It cannot be deleted, and the web UI marks it. Needs format level 9. Responses omit `false`. */
+  /** It cannot be deleted, and the web UI marks it. Responses omit `false`. */
   Production?: boolean
 }
 

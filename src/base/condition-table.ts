@@ -346,7 +346,7 @@ export const conditionTable = {
     'Correct or delete the named entry',
   ),
   'mesh-gateway-modes-off': action(
-    'A [mesh gateway mode](reference/mesh-gateways.md#after-an-upgrade-from-040) was stored by release 0.4.0. Calls to other datacenters still bypass the gateways',
+    '[Mesh gateway modes](mesh/mesh-gateways.md) that an earlier release stored are still switched off. Calls to other datacenters still bypass the gateways',
     'Start the gateways and send `PUT /v1/connect/mesh-gateway-modes`, or remove the modes',
   ),
   'mesh-authority': action(

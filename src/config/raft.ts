@@ -24,7 +24,7 @@ export const raftSettings = {
     flag: 'format-level',
     value: 'LEVEL',
     help: 'Format of the Raft log and of snapshots; a lower one allows downgrading to an older release',
-    example: '1',
+    example: '9',
     reloads: true,
   }),
   raftMultiplier,

@@ -348,7 +348,7 @@ export const mesh: Topic = {
       'readMeshGatewayModes',
       'GET /v1/connect/mesh-gateway-modes',
       'Check whether mesh gateway modes apply',
-      { details: 'They may be off in a cluster that was upgraded from 0.4.0.', read, returns: modes },
+      { details: 'They are on unless the servers raise `mesh-gateway-modes-off`.', read, returns: modes },
     ),
     operation('enableMeshGatewayModes', 'PUT /v1/connect/mesh-gateway-modes', 'Enable mesh gateway modes', {
       details: 'Calls with the mode `local` or `remote` then need a healthy gateway.',

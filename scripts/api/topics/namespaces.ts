@@ -25,9 +25,7 @@ const namespace = model('Namespace', 'A separate registry in the cluster.', {
   MaxBytes: integer(
     'The limit of its size: at least 1 MiB, or 0 for a quarter of the quota. `default` has none.',
   ),
-  'Production?': flag(
-    'It cannot be deleted, and the web UI marks it. Needs format level 9. Responses omit `false`.',
-  ),
+  'Production?': flag('It cannot be deleted, and the web UI marks it. Responses omit `false`.'),
   'Usage?': about(usage, 'Only in reads with `operator:read`.'),
   ...indexes,
 })
