@@ -92,7 +92,7 @@ export const remedies: Readonly<Record<FailureCode, string>> = {
     'Check the secret that was sent: no token has it, or it was deleted or has expired.',
   'api.busy': 'Close connections that you no longer need. Nothing was changed.',
   'mesh.sign-rate':
-    'Agents retry automatically. If the error persists, raise `CSRMaxPerSecond` in the [CA configuration](reference/mesh-certificates.md#configuration).',
+    'Agents retry automatically. If the error persists, raise `CSRMaxPerSecond` in the [CA configuration](mesh/certificates.md#configuration).',
   'mesh.needs-proof':
     '[Upgrade](upgrading.md) the requesting agent, which cannot get certificates from [Vault](mesh/vault.md).',
   'service.id-ambiguous':

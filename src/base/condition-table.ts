@@ -342,7 +342,7 @@ export const conditionTable = {
     'Remove entries that are no longer needed',
   ),
   'unusable-config-entries': action(
-    'A stored [config entry](reference/mesh-entries.md#validation) would be rejected if it were written now',
+    'A stored [config entry](mesh/entries.md#validation) would be rejected if it were written now',
     'Correct or delete the named entry',
   ),
   'mesh-gateway-modes-off': action(
@@ -391,7 +391,7 @@ export const conditionTable = {
     '[Switch to Vault](mesh/vault.md#set-it-up), or correct the file',
   ),
   'mesh-route-unserved': action(
-    "An API gateway is not serving a route that refers to it, or [one of that route's rules](reference/mesh-api-gateway.md#status)",
+    "An API gateway is not serving a route that refers to it, or [one of that route's rules](mesh/api-gateway.md#status)",
     "Fix the cause in the message, such as a service's protocol, or delete the route",
   ),
   'grpc-channel-refused': action(

@@ -69,7 +69,7 @@ export const proxyNotes = {
   Mode: 'Empty or `direct`.',
   MutualTLSMode: 'Empty or `strict`.',
   Config:
-    'Settings of the proxy, such as `protocol`; see [Envoy](../reference/mesh-envoy.md) and [the built-in proxy](../mesh/proxy.md).',
+    'Settings of the proxy, such as `protocol`; see [Envoy](../mesh/envoy.md) and [the built-in proxy](../mesh/proxy.md).',
   MeshGateway: 'How calls reach other datacenters.',
   Expose: 'Paths without mutual TLS.',
   AccessLogs: 'The log of requests.',

@@ -73,7 +73,7 @@ export const config: Topic = {
   name: 'config',
   title: 'Config entries',
   introduction:
-    '[Config entries](../reference/mesh-entries.md) define the protocols, [routing](../mesh/routing.md) and [gateways](../mesh/gateways.md) of the service mesh.',
+    '[Config entries](../mesh/entries.md) define the protocols, [routing](../mesh/routing.md) and [gateways](../mesh/gateways.md) of the service mesh.',
   operations: [
     operation('setConfigEntry', 'PUT /v1/config', 'Write an entry', {
       details: 'Replaces the entry with the same kind and name.',

@@ -1,4 +1,4 @@
-/** Where a call through the mesh ends: docs/mesh/routing.md, intentions.md, gateways.md, api-gateway.md and their references. */
+/** Where a call through the mesh ends: docs/mesh/routing.md, intentions.md, gateways.md and api-gateway.md. */
 import {
   instanceIds,
   instances,
