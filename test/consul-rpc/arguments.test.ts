@@ -10,6 +10,7 @@ import { unreadArguments } from '../../src/consul-rpc/arguments.ts'
 import { callOf, type Answer, type Call, type Outcome } from '../../src/consul-rpc/calls.ts'
 import { encodeValues, readValue, textOf } from '../../src/base/msgpack/value.ts'
 import { ask, registryWorld, type RegistryWorld } from '../support/api-world.ts'
+import { putEntry } from '../features/mesh/catalog/world.ts'
 import { imported, peersIn } from '../features/peering/reads/imports.ts'
 import { peered } from './peered.ts'
 import { methods } from './all-methods.ts'
@@ -152,7 +153,16 @@ test('what the mesh lacks fails with the reason, and only lists of peers are emp
   await call('Catalog.Register', { ...local, Service })
   const asked = (method: string) => call(method, { ServiceName: 'shop' })
   expect((await asked('Internal.ServiceTopology')).error).toContain('do not compute the topology')
-  expect((await asked('Internal.IntentionUpstreamsDestination')).error).toContain('only the virtual IPs')
+  expect((await asked('Internal.ServiceGateways')).error).toContain('only the virtual IPs')
   expect((await asked('FederationState.ListMeshGateways')).error).toContain('use retry_join_wan')
   expect((await asked('Internal.ExportedPeeredServices')).result).toMatchObject({ KnownLeader: true })
+})
+
+test('a transparent proxy has no destinations, and keeps those of an entry from Consul', async () => {
+  const destinations = () => call('Internal.IntentionUpstreamsDestination', { ServiceName: 'shop' })
+  await world.registry.write(putEntry('service-defaults', 'db', { Protocol: 'http' }))
+  expect((await destinations()).result).toMatchObject({ Services: [], KnownLeader: true })
+  const Destination = { Addresses: ['example.com'], Port: 443 }
+  await world.registry.write(putEntry('service-defaults', 'partner', { Destination }))
+  expect((await destinations()).error).toContain('only the virtual IPs')
 })

@@ -6,19 +6,26 @@ import { rowsOf } from './records.ts'
 /** There are no peers, so nothing is imported or exported. The query only provides the index to wait for. */
 const ofPeers = read('/v1/config/exported-services', () => ({}))
 
-/** An empty list would take away the upstreams of running proxies. After an error, they keep those that they have. */
-const transparent = refused(
-  'transparent proxies reach only the virtual IPs that servers assign; put a destination into the catalog, behind a terminating gateway',
-)
+const onlyVirtualIps =
+  'transparent proxies reach only the virtual IPs that servers assign; put a destination into the catalog, behind a terminating gateway'
+
+/**
+ * Every transparent proxy asks for its destinations, and only data from Consul can have any. An empty list would
+ * take them away from running proxies. After an error, they keep those that they have.
+ */
+const destinations = read('/v1/config/service-defaults', (entries) => {
+  if (rowsOf(entries).some((entry) => entry['Destination'])) throw new Unsupported(onlyVirtualIps)
+  return { Services: [] }
+})
 
 const federation = refused('datacenters cannot be joined through mesh gateways; use retry_join_wan')
 
 export const meshMethods: Methods = {
   'Internal.ExportedPeeredServices': ofPeers,
   'Internal.PeeredUpstreams': ofPeers,
-  'Internal.IntentionUpstreamsDestination': transparent,
-  'Internal.ServiceGateways': transparent,
-  'Internal.AssignManualServiceVIPs': transparent,
+  'Internal.IntentionUpstreamsDestination': destinations,
+  'Internal.ServiceGateways': refused(onlyVirtualIps),
+  'Internal.AssignManualServiceVIPs': refused(onlyVirtualIps),
   'FederationState.Get': federation,
   'FederationState.List': federation,
   'FederationState.ListMeshGateways': federation,
