@@ -7,13 +7,14 @@ import { compareText } from '../../../base/order.ts'
 import { filterInSteps } from '../../../base/steps.ts'
 import { encodeRows } from '../../../consul-json/encode.ts'
 import type { ApiReply } from '../../../ports/request.ts'
-import type { Query, StateReader } from '../../../state/reader.ts'
+import type { Query, ServiceNames, StateReader } from '../../../state/reader.ts'
 import { foldCase } from '../../../state/topics.ts'
 import { derivedQuery } from '../catalog/derived-query.ts'
 import { useDefaults } from '../catalog/queries.ts'
 import { resolveDefaults, type Config } from '../chain/resolve-defaults.ts'
 import type { Entries } from '../entries/entry.ts'
 import type { ServiceIntentions } from '../entries/kinds/service-intentions.ts'
+import type { TerminatingGateway } from '../entries/kinds/terminating-gateway.ts'
 import { entriesOf, entriesThrough } from '../entries/table.ts'
 import { addressOf, ownersOf, virtualIpKey, virtualIps, type VirtualIp } from '../virtual-ips.ts'
 import { allowedService, type AllowedService } from './allowed.ts'
@@ -58,10 +59,12 @@ function allowedQuery(state: StateReader, caller: Caller): Query<readonly Allowe
   return derivedQuery(`mesh upstreams ${JSON.stringify(caller)}`, (use) => {
     const entries = entriesThrough(state, (query) => use(query)())
     const guards = entriesNaming(entries, caller.service)
+    const gateways = entries.list('terminating-gateway')
     const names = use(state.serviceNames())
     use(state.table(virtualIps).all())
     useDefaults(state, use)
-    return () => described(state, caller, allowedAddresses(state, caller, guards), names().inMesh)
+    return () =>
+      servicesAt(state, caller, allowedAddresses(state, caller, guards), spellingsOf(names(), gateways))
   })
 }
 
@@ -77,26 +80,36 @@ function allowedAddresses(
     ({ destinationName }) => foldCase(destinationName),
   )
   const mayCall = (destination: string): boolean => {
-    const candidates = [foldCase(destination), wildcard].flatMap((name) => byDestination.get(name) ?? [])
-    const intention = decidingIntention({ source, destination }, candidates)
+    const matching = [foldCase(destination), wildcard].flatMap((name) => byDestination.get(name) ?? [])
+    const intention = decidingIntention({ source, destination }, matching)
     return intention ? intention.action !== 'deny' : defaultAllow
   }
   const rows = state.table(virtualIps).rows()
   const named = [...byDestination.keys()].toSorted(compareText)
-  const candidates = mayCall(wildcard)
-    ? rows.all()
-    : named.flatMap((name) => rows.get(virtualIpKey(name)) ?? [])
+  const mayCallUnnamed = mayCall(wildcard)
+  const candidates = mayCallUnnamed ? rows.all() : named.flatMap((name) => rows.get(virtualIpKey(name)) ?? [])
   return candidates.filter(({ service }) => service.peer === '' && mayCall(service.name))
 }
 
-function described(
+/**
+ * An address is stored under the spelling that came first, which may be that of an intention. The caller, however,
+ * checks the exact name in the receiver's certificate. That is the name in the service's proxies, or else in a
+ * gateway's link, or else in the instances that a gateway serves through `*`.
+ */
+function spellingsOf(
+  { plain, inMesh }: ServiceNames,
+  gateways: readonly TerminatingGateway[],
+): ReadonlyMap<string, string> {
+  const linked = gateways.flatMap(({ services }) => services.map(({ name }) => name))
+  return new Map([...plain, ...linked, ...inMesh].map((name) => [foldCase(name), name]))
+}
+
+function servicesAt(
   state: StateReader,
   caller: Caller,
   addresses: readonly VirtualIp[],
-  namesInMesh: readonly string[],
+  spellings: ReadonlyMap<string, string>,
 ): AllowedService[] {
-  // The address may have gone to another spelling first, but the caller checks the name in the receiver's certificate.
-  const spellings = new Map(namesInMesh.map((name) => [foldCase(name), name]))
   const nameOf = ({ service }: VirtualIp): string => spellings.get(foldCase(service.name)) ?? service.name
   const configs = configsOf(entriesOf(state), caller, addresses.map(nameOf))
   const rows = state.table(virtualIps).rows()

@@ -5,7 +5,7 @@ import { gates } from '../../../../src/base/format-level.ts'
 import { decidingIntention } from '../../../../src/features/mesh/intentions/decision.ts'
 import { tokens } from '../../../support/access-control.ts'
 import { ask, registryWorld } from '../../../support/api-world.ts'
-import { deregister, native, plain, register, sidecarOf } from '../catalog/world.ts'
+import { deregister, linking, native, plain, register, sidecarOf } from '../catalog/world.ts'
 import { allHttp, entry, meshWorld, resolver, speaks, type MeshWorld } from '../chain/world.ts'
 import { intentionOf } from '../envoy/states.ts'
 
@@ -68,6 +68,17 @@ test('a row has the address, the defaults of the caller, and the spelling of the
   ])
 })
 
+test.each([
+  ['its instances', [register(plain('legacy')), linking('out', '*')]],
+  ["a gateway's link", [register(plain('LEGACY')), linking('out', 'legacy')]],
+  ['its proxies', [linking('out', 'LEGACY'), register(sidecarOf('legacy'))]],
+])('a name is spelled like the certificate of the receiver, which follows %s', async (_, commands) => {
+  const world = meshWorld()
+  world.put(allowing('Legacy'))
+  for (const command of commands) world.registry.apply(command)
+  expect(await namesIn(world)).toEqual(['legacy'])
+})
+
 test('each change of the list raises its index', async () => {
   const world = meshWorld()
   world.registry.apply(register(native('cache')))
@@ -78,6 +89,8 @@ test('each change of the list raises its index', async () => {
     () => world.registry.apply(register(native('api'))),
     () => world.registry.apply(register(native('DB'))),
     () => world.registry.apply(deregister('api')),
+    () => world.put(resolver('legacy', {})),
+    () => world.registry.apply(linking('out', 'Legacy')),
     () => world.remove(allowing('*')) ?? world.remove(allowing('db')),
   ]
   for (const change of changes) {
