@@ -10,6 +10,7 @@ import {
   type Table,
 } from '../../../state/schema/table.ts'
 import { sortable } from '../../../state/tables/ordered-map.ts'
+import { foldCase } from '../../../state/topics.ts'
 import { behindGateway } from '../entries/references.ts'
 import type { ConfigEntry, EntryKind } from '../entries/entry.ts'
 import { entriesOf, entryTable } from '../entries/table.ts'
@@ -74,16 +75,17 @@ function mustKeep({ service, offset }: VirtualIp, state: StateWriter): boolean {
 }
 
 function assign(name: string, state: StateWriter, index: number): void {
-  const offset = isHashing(state) ? firstFreeHash(name, state) : takeCounted(state, index)
+  const isTaken = (each: number): boolean => ownersOf(state.rows(virtualIps), each).length > 0
+  const offset = isHashing(state) ? firstFreeHash(name, isTaken) : takeCounted(state, index)
   state.rows(virtualIps).put({ service: { name, peer: '' }, offset }, index)
   for (const { service } of state.catalog.mesh.instances(name)) state.catalog.refreshInstance(service, index)
 }
 
 /** The quota allows far fewer services than the 8 million addresses. */
-function firstFreeHash(name: string, state: StateWriter): number {
+function firstFreeHash(name: string, isTaken: (offset: number) => boolean): number {
   for (let attempt = 0; ; attempt++) {
     const offset = hashedOffset(name, attempt)
-    if (ownersOf(state.rows(virtualIps), offset).length === 0) return offset
+    if (!isTaken(offset)) return offset
   }
 }
 
@@ -96,6 +98,25 @@ function takeCounted(state: StateWriter, index: number): number {
   if (isReused) free.delete(free.keyOf(first), index)
   else free.put({ offset, isCounter: true }, index)
   return offset
+}
+
+/**
+ * In a backup from below format level 10, or from another cluster, an address may have another owner than it has
+ * now. A program that remembers the address would call the wrong service. Programs may remember either owner, so
+ * neither gets the address, and the saved name gets a hash instead.
+ */
+function withoutNewOwners(saved: readonly VirtualIp[], present: readonly VirtualIp[]): VirtualIp[] {
+  const presentOwners = Map.groupBy(present, ({ offset }) => offset)
+  const isOfAnother = (name: string, offset: number): boolean =>
+    presentOwners.get(offset)?.every(({ service }) => foldCase(service.name) !== foldCase(name)) ?? false
+  const used = new Set(saved.map(({ offset }) => offset))
+  return saved.map((row) => {
+    const { name } = row.service
+    if (!isOfAnother(name, row.offset)) return row
+    const offset = firstFreeHash(name, (each) => used.has(each) || isOfAnother(name, each))
+    used.add(offset)
+    return { ...row, offset }
+  })
 }
 
 function onEntryChange({ before, after, index }: RecordChange<ConfigEntry>, state: StateWriter): void {
@@ -135,6 +156,8 @@ export const tables: readonly Table[] = [
     snapshotKind: 120,
     consul: { type: 32, since },
     decodedAs: 'ServiceVirtualIP',
+    afterRestoreLevel: gates.transparentProxies,
+    afterRestore: ({ saved, present }) => withoutNewOwners(saved, present),
     showInstance,
     onNameChange: settle,
     onRecordChange: { [entryTable.name]: onEntryChange },

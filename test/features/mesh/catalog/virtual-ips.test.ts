@@ -36,6 +36,14 @@ function restored(chunks: readonly Buffer[], position: number): StateStore {
   return store
 }
 
+/** As a user's restore does it: the leader adapts the backup to its own state first. */
+function restoredInto(store: StateStore, backup: StateStore): StateStore {
+  const adoption = store.adoption(store.applied, { restore: { time: 1, author: undefined } })
+  const chunks = [...backup.snapshot()].flatMap((chunk) => [...adoption.add(chunk)])
+  adoption.end()
+  return restored(chunks, store.applied + 1)
+}
+
 test('the hash is part of the format, and ignores case', () => {
   const store = storeAfter(hashing, register(native('API')), register(sidecarOf('db')))
   expect(addressesIn(store)).toEqual({ api: '240.178.44.185', db: '240.180.110.5' })
@@ -47,17 +55,26 @@ test('a counted address outlasts its service, and a hashed one leaves nothing be
   expect(addressesIn(store)).toEqual({ old: '240.0.0.1' })
 })
 
+test.each([
+  ['from the rise on, a hash', hashing, '240.180.110.5'],
+  ['below the level, the saved address', counting, '240.0.0.2'],
+])('a restored name whose address has another owner by now gets, %s', (_, level, db) => {
+  const early = [counting, register(native('web')), register(native('db'))]
+  const store = storeAfter(...early, deregister('db'), register(native('api')), level)
+  expect(addressesIn(store)).toEqual({ web: '240.0.0.1', api: '240.0.0.2' })
+  expect(addressesIn(restoredInto(store, storeAfter(...early)))).toEqual({ web: '240.0.0.1', db })
+})
+
 test('the table has the topics of release 0.10.0, because snapshots list them', () => {
   const table = storeAfter(counting).table(virtualIps)
   const topics = [table.all(), table.get('/API'), table.where('offset', '1')].flatMap((query) => query.topics)
   expect(topics).toEqual(['table:virtual IP', 'table:virtual IP//api', 'table:virtual IP'])
 })
 
-test('an address that Consul gave to two names loads, leads nowhere, and heals when one name returns', async () => {
+/** A server that has restored a Consul snapshot with `api` and `db`, after `edit` has changed its bytes. */
+function migrated(edit: (snapshot: Buffer) => Buffer) {
   const ours = storeAfter(counting, register(native('api')), register(native('db')))
-  const theirs = Buffer.concat([...inConsulFormat(allTables, ours.snapshot(), 'dc1')])
-  const secondAddress = Buffer.from('ffff00000002', 'hex')
-  theirs[theirs.indexOf(secondAddress) + secondAddress.length - 1] = 1
+  const theirs = edit(Buffer.concat([...inConsulFormat(allTables, ours.snapshot(), 'dc1')]))
   const conversion = new Conversion(
     allTables,
     (text) => hash('sha256', text, 'base64'),
@@ -70,6 +87,24 @@ test('an address that Consul gave to two names loads, leads nowhere, and heals w
   restore.finish(registry.state.applied)
   registry.apply(hashing)
   const list = async () => (await ask(api, 'GET /v1/internal/mesh/upstreams/web?default-policy=allow')).json
+  return { registry, list }
+}
+
+function replaced(bytes: Buffer, from: string, to: string): Buffer {
+  const text = bytes.toString('latin1')
+  expect(text).toContain(from)
+  return Buffer.from(text.replace(from, to), 'latin1')
+}
+
+test('a service that Consul imported from a peer is never listed', async () => {
+  const { list } = migrated((snapshot) => replaced(snapshot, '\xa4Peer\xa0', '\xa4Peer\xa4west'))
+  expect(await list()).toMatchObject([{ Name: 'db' }])
+})
+
+test('an address that Consul gave to two names loads, leads nowhere, and heals when one name returns', async () => {
+  const { registry, list } = migrated((snapshot) =>
+    replaced(snapshot, '\xff\xff\0\0\0\x02', '\xff\xff\0\0\0\x01'),
+  )
   expect(await list()).toMatchObject([{ Address: '' }, { Address: '' }])
   for (const command of [deregister('db'), register(native('db'))]) registry.apply(command)
   expect(await list()).toMatchObject([{ Address: '240.0.0.1' }, { Address: '240.180.110.5' }])
@@ -98,6 +133,12 @@ test('after a collision, each name keeps its address, in whichever order they re
   const changes = [deregister(first), deregister(second), register(native(second)), register(native(first))]
   for (const command of changes) apply(store, command)
   expect(addressesIn(store)).toEqual(before)
+})
+
+test('a restore does not give a name the hash that its rival has by now', () => {
+  const store = storeAfter(hashing, register(native(second)))
+  const after = restoredInto(store, storeAfter(hashing, register(native(first))))
+  expect(addressesIn(after)).toEqual({ [first]: addressOf({ offset: hashedOffset(first, 1) }) })
 })
 
 const name = fc.constantFrom('web', 'Web', 'db', 'api', 'cache', first, second)
