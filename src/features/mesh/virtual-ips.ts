@@ -58,7 +58,8 @@ export function addressOf({ offset: number }: Pick<VirtualIp, 'offset'>): string
   return [240 + (number >>> 24), (number >>> 16) & 255, (number >>> 8) & 255, number & 255].join('.')
 }
 
-/** Hashes fill 240.128.0.0/9, which begins at this offset and has as many addresses. Counters stay below it. */
+/** Hashes fill 240.128.0.0/9. Counted addresses stay below it. */
+const firstHashedOffset = 2n ** 23n
 const hashedCount = 2n ** 23n
 
 /** FNV-1a with 64 bits, folded. It is part of the format: every server must compute the same address. */
@@ -66,7 +67,7 @@ export function hashedOffset(service: string, attempt: number): number {
   let hash = 0xcbf29ce484222325n
   for (const byte of Buffer.from(`${attempt} ${foldCase(service)} `))
     hash = BigInt.asUintN(64, (hash ^ BigInt(byte)) * 0x100000001b3n)
-  return Number(hashedCount + ((hash ^ (hash >> 32n)) % hashedCount))
+  return Number(firstHashedOffset + ((hash ^ (hash >> 32n)) % hashedCount))
 }
 
 /** More than one only in data from Consul, which can assign an address twice after a restore. */

@@ -20,6 +20,7 @@ const defaultPort = 15_001
 export const isOutboundListener = (name: string): boolean =>
   name.startsWith(`${outboundLabel}:`) || name.startsWith(`${consulLabel}:`)
 
+/** The cluster for connections to addresses outside the mesh. */
 const outside = 'original-destination'
 
 /** Envoy's default of 1,024 connections would apply to all destinations outside the mesh together. */
@@ -35,16 +36,17 @@ const closedOutside = resource('cluster', outside, { type: 'STATIC', connect_tim
 
 export function transparentResources({ registration, mesh, derived }: SidecarState): Resource[] {
   const isMeshOnly = mesh?.transparentProxy.meshDestinationsOnly ?? false
-  const cluster = isMeshOnly ? closedOutside : openOutside
-  if (!derived) return [cluster]
+  const outsideCluster = isMeshOnly ? closedOutside : openOutside
+  if (!derived) return [outsideCluster]
   const entrances = derived.upstreams.flatMap(({ state: { chain, name }, virtualIp }) =>
     chain ? entranceOf(chain, registration, mesh, name, virtualIp) : [],
   )
   const filterChains = entrances.map(({ filterChain }) => filterChain)
   const routes = entrances.flatMap((each) => each.routes ?? [])
-  return [cluster, ...routes, outboundListener(registration, isMeshOnly, filterChains)]
+  return [outsideCluster, ...routes, outboundListener(registration, isMeshOnly, filterChains)]
 }
 
+/** What takes the calls to one virtual IP. */
 interface Entrance {
   readonly filterChain: EnvoyJson
   readonly routes?: Resource
@@ -87,7 +89,7 @@ function closingChain(logs: AccessLogs): EnvoyJson {
   }
 }
 
-/** Without the proxy, an idle connection would stay open, so it has no timeout here either. */
+/** A connection out of the mesh has no idle timeout, because it would have none without the proxy. */
 function passingChain(logs: AccessLogs): EnvoyJson {
   return {
     filters: [tcpProxy(outside, { statPrefix: `upstream.${outside}`, logs, fields: { idle_timeout: '0s' } })],

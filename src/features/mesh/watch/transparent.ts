@@ -24,25 +24,25 @@ export function readDerived(
   const local = proxy.upstreams.filter(({ destinationPeer }) => destinationPeer === '')
   const listed = new Map(local.map((each) => [destinationOf(each), each]))
   const upstreams: DerivedUpstream[] = []
-  let missing: string | undefined
+  let unreadable: string | undefined
   for (const { virtualIp, definition: central } of allowed) {
     // The port and the virtual IP of one service share their routes and clusters, and therefore their settings.
     const definition = listed.get(destinationOf(central)) ?? central
     const last = before.get(destinationOf(definition))
     const state = readDestination(reading, definition, { own, previous: last?.state })
     if (state) upstreams.push(keepIfSame(last, { virtualIp, definition, state }))
-    else missing ??= definition.destinationName
+    else unreadable ??= definition.destinationName
   }
   // The first listener waits for all chains, so that a new instance does not refuse some of its calls.
-  if (missing !== undefined && reading.isPending && !previous) return undefined
-  if (missing !== undefined && !reading.isPending)
+  if (unreadable !== undefined && reading.isPending && !previous) return undefined
+  if (unreadable !== undefined && !reading.isPending)
     reading.holdBack(
       proxy.destinationServiceName,
-      `cannot follow ${JSON.stringify(missing)}, which it may call`,
+      `cannot follow ${JSON.stringify(unreadable)}, which it may call`,
     )
   return keepIfSame(previous, {
     upstreams: keepIfSame(previous?.upstreams, upstreams),
-    isComplete: missing === undefined,
+    isComplete: unreadable === undefined,
   })
 }
 
