@@ -13,6 +13,8 @@ import type { ConfigEntry } from '../../../../src/features/mesh/entries/entry.ts
 import { entriesOf } from '../../../../src/features/mesh/entries/table.ts'
 import type { Resource } from '../../../../src/features/mesh/envoy/resource.ts'
 import { envoyResources } from '../../../../src/features/mesh/envoy/resources.ts'
+import { defaultPolicyHeader, matchPath } from '../../../../src/features/mesh/intentions/intention.ts'
+import { matchPattern } from '../../../../src/features/mesh/intentions/routes.ts'
 import { timeoutMs } from '../../../../src/features/mesh/watch/answers.ts'
 import { untilTurn } from '../../../../src/features/mesh/watch/derive.ts'
 import { createMeshWatch } from '../../../../src/features/mesh/watch/mesh-watch.ts'
@@ -26,6 +28,7 @@ import { allHttp, entry, meshWorld, redirect, resolver, router, splitter } from 
 import { FakeAgent } from './fake-agent.ts'
 
 const listPath = '/v1/internal/mesh/upstreams/web'
+const listTarget = `${listPath}?default-policy=allow`
 const transparent = { Mode: 'transparent' }
 const intention = (name: string, Action = 'allow'): ConfigEntry =>
   entry('service-intentions', name, { Sources: [{ Name: 'web', Action }] })
@@ -201,6 +204,41 @@ test('the listener follows the intentions, and other filter chains stay the same
   expect(addressesOf(state())).toEqual([closed])
 })
 
+test('the listener routes by the exact address that was dialled, and closes the rest of the range', async () => {
+  const state = await cluster(intention('db')).follow(transparent)
+  const ranges = (...all: readonly (readonly [string, number])[]): object => ({
+    filter_chain_match: {
+      prefix_ranges: all.map(([address_prefix, prefix_len]) => ({ address_prefix, prefix_len })),
+    },
+  })
+  expect(outboundOf(state())?.json).toMatchObject({
+    listener_filters: [{ name: 'envoy.filters.listener.original_dst' }],
+    filter_chains: [ranges([dbIp, 32]), ranges(['240.0.0.0', 8], ['127.0.0.1', 32])],
+  })
+})
+
+test("the list follows the agent's default policy, and the last one stays until the next is known", async () => {
+  const { agent, follow, intercepted, pass } = cluster()
+  intercepted.add(listPath).add(matchPattern)
+  const setPolicy = (policy: string): void =>
+    agent.set(matchPath('web'), { web: [] }, { headers: { [defaultPolicyHeader]: policy } })
+  setPolicy('allow')
+  agent.set(listTarget, [{ Name: 'db', Address: dbIp }])
+  const state = await follow(transparent)
+  setPolicy('deny')
+  await pass(1_000)
+  expect([state().intentions.defaultAllow, addressesOf(state())]).toEqual([false, [dbIp, closed]])
+  agent.set(`${listPath}?default-policy=deny`, [])
+  await pass(1_000)
+  expect(addressesOf(state())).toEqual([closed])
+})
+
+test("a listed upstream in a peer does not take the place of the local service's address", async () => {
+  const Upstreams = [{ DestinationName: 'db', DestinationPeer: 'west', LocalBindPort: 1 }]
+  const state = await cluster(intention('db')).follow({ ...transparent, Upstreams })
+  expect(addressesOf(state())).toEqual([dbIp, closed])
+})
+
 test('a cluster takes the settings of a listed upstream, or else of its own service, and never of an alias', async () => {
   const Overrides = ['alias', 'db'].map((Name, at) => ({ Name, Limits: { MaxConnections: 10 + at } }))
   const defaults = entry('service-defaults', 'web', { UpstreamConfig: { Overrides } })
@@ -210,6 +248,12 @@ test('a cluster takes the settings of a listed upstream, or else of its own serv
   const state = (await follow({ ...transparent, Upstreams: [db] }))()
   expect(clusterOf(state, 'db.')).toContain('"max_connections":12')
   expect(addressesOf(state)).toContain(dbIp)
+})
+
+test('the protocol of a listed upstream also applies at its virtual IP', async () => {
+  const db = { DestinationName: 'db', LocalBindPort: 1, Config: { protocol: 'http' } }
+  const state = await cluster(intention('db')).follow({ ...transparent, Upstreams: [db] })
+  expect(JSON.stringify(outboundOf(state())?.json)).toContain('"route_config_name":"db"')
 })
 
 test('MeshDestinationsOnly closes the way out, even of a listener that Envoy keeps', async () => {
@@ -233,7 +277,6 @@ const held = [
   'listener outbound_listener:127.0.0.1:15001',
   'route api',
 ]
-const listTarget = `${listPath}?default-policy=allow`
 
 test.each([
   ['the list does not arrive', listPath, undefined, undefined, held],
@@ -277,6 +320,33 @@ test('a list that arrives late heals the proxy, and one that fails later stays i
   agent.set(listTarget, '', { status: 500 })
   await pass(timeoutMs)
   expect(addressesOf(state())).toEqual([dbIp, closed])
+})
+
+test('after a late list, the first listener still waits for all chains', async () => {
+  const { agent, follow, intercepted, pass } = cluster()
+  intercepted.add(listPath).add('/v1/discovery-chain/api')
+  const state = await follow(transparent)
+  await pass(timeoutMs)
+  agent.set(listTarget, [
+    { Name: 'api', Address: apiIp },
+    { Name: 'db', Address: dbIp },
+  ])
+  await pass(0)
+  expect(addressesOf(state())).toBeUndefined()
+  await pass(timeoutMs)
+  expect(addressesOf(state())).toEqual([dbIp, closed])
+})
+
+test('Envoy keeps the instances of an allowed service while they cannot be read', async () => {
+  const { follow, intercepted, pass } = cluster(intention('api'), intention('db'))
+  intercepted.add('/v1/health/connect/db')
+  const state = await follow(transparent)
+  await pass(timeoutMs)
+  const isLoading = loadingIn(state())
+  const kept = envoyResources(state()).filter(
+    ({ type, name }) => type === 'endpoints' && isLoading(type, name),
+  )
+  expect(kept.map(({ name }) => name)).toEqual([expect.stringMatching(/^db\./)])
 })
 
 test('hidden names and a shared address are left out, and reported', async () => {
