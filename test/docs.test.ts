@@ -37,6 +37,11 @@ test.each([...generatedFiles.keys()])('%s is up to date', (file) => {
   expect(isCurrent, 'to refresh it: npm run generate').toBe(true)
 })
 
+test('no example of a command repeats its name', () => {
+  const page = readFileSync(join(root, 'docs/cli.md'), 'utf8')
+  expect(page.match(/^proconsul ((?:[a-z-]+ ){1,3})\1.*/gm)).toBeNull()
+})
+
 test('the index of the manual has every English page', () => {
   const folder = join(import.meta.dirname, '../docs')
   const index = readFileSync(join(folder, 'README.md'), 'utf8')

@@ -9,7 +9,7 @@ const checkConnection = agentCommand({
   purpose:
     'Check whether one service may connect to another. The exit code is 0 if so, 1 if not, and 2 after an error.',
   usage: '[flags] SOURCE DESTINATION',
-  examples: [['Check whether web may connect to db', 'intention check web db']],
+  examples: [['Check whether web may connect to db', 'web db']],
   flags: clusterFlags,
   errorPrefix: 'Error checking the connection',
   async run({ args, api, cli }) {
@@ -33,7 +33,7 @@ export const check: Command = {
 export const get = agentCommand({
   purpose: 'Print an intention.',
   usage: '[flags] SOURCE DESTINATION | ID',
-  examples: [['Print the intention from web to db', 'intention get web db']],
+  examples: [['Print the intention from web to db', 'web db']],
   flags: clusterFlags,
   errorPrefix: 'Error reading the intention',
   async run({ args, api, cli }) {
@@ -68,7 +68,7 @@ export const get = agentCommand({
 export const list = agentCommand({
   purpose: 'List intentions by precedence. The exit code is 2 if there are none.',
   usage: '[flags]',
-  examples: [['List all intentions', 'intention list']],
+  examples: [['List all intentions', '']],
   flags: clusterFlags,
   errorPrefix: 'Failed to retrieve the intentions list',
   async run({ api, cli }) {
@@ -89,8 +89,8 @@ export const match = agentCommand({
   purpose: 'List the intentions that match a service, in order of precedence.',
   usage: '[flags] SERVICE',
   examples: [
-    ['Who may call db', 'intention match db'],
-    ['Whom web may call', 'intention match -source web'],
+    ['Who may call db', 'db'],
+    ['Whom web may call', '-source web'],
   ],
   flags: {
     source: { kind: 'boolean', help: 'The service is the caller' },

@@ -26,8 +26,8 @@ export const create = agentCommand({
   purpose: 'Allow or deny calls from one service to another.',
   usage: '[flags] SOURCE DESTINATION | -file FILE...',
   examples: [
-    ['Let web call db', 'intention create web db'],
-    ['Deny all calls that no other intention allows', "intention create -deny '*' '*'"],
+    ['Let web call db', 'web db'],
+    ['Deny all calls that no other intention allows', "-deny '*' '*'"],
   ],
   flags: createFlags,
   errorPrefix: 'Error creating intention',
@@ -114,7 +114,7 @@ async function replace(api: AgentApi, wanted: IntentionJson): Promise<ApiRespons
 export const remove = agentCommand({
   purpose: 'Delete an intention.',
   usage: '[flags] SOURCE DESTINATION | ID',
-  examples: [['Delete the intention from web to db', 'intention delete web db']],
+  examples: [['Delete the intention from web to db', 'web db']],
   flags: { datacenter: clusterFlags.datacenter },
   errorPrefix: 'Error deleting the intention',
   async run({ args, api, cli }) {
