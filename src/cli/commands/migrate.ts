@@ -1,4 +1,3 @@
-import { withoutLogin } from '../../base/net/without-login.ts'
 import { parseFlags, type FlagTable, type FlagValues } from '../../config/flags.ts'
 import { type AgentApi, idleFlags, reachFlags } from '../agent-api.ts'
 import { expectNoFlags, type Command } from '../command.ts'
@@ -6,6 +5,7 @@ import type { AgentSelf } from '../migrate/agent-status.ts'
 import { Cluster } from '../migrate/cluster.ts'
 import { Consul } from '../migrate/consul.ts'
 import { Copier } from '../migrate/copier.ts'
+import { separate } from '../migrate/addresses.ts'
 import { findingsOf, type Facts, type Finding } from '../migrate/findings.ts'
 import { follow, type Moved } from '../migrate/follow.ts'
 import { inspect } from '../migrate/inspect.ts'
@@ -109,17 +109,6 @@ function withConsulToken(values: Values): Values {
   const { 'consul-token': token, 'consul-token-file': file, 'token-file': _, ...others } = values
   if (file) return { ...others, 'token-file': file }
   return token ? { ...others, token } : values
-}
-
-/** A password may contain commas, so logins are removed from the longest parts that can be one address. */
-function separate(typed: readonly string[]): readonly string[] {
-  const beforeScheme = /,(?= *[a-z]+:\/\/)/gi
-  const afterHostAndPort = /(@[^@,]+:\d+),/g
-  return typed
-    .flatMap((each) => each.replaceAll(beforeScheme, '\n').replaceAll(afterHostAndPort, '$1\n').split('\n'))
-    .flatMap((list) => withoutLogin(list.trim()).split(','))
-    .map((address) => withoutLogin(address.trim()))
-    .filter(Boolean)
 }
 
 async function report(consul: Consul, values: Values, cli: CliEnvironment): Promise<number> {
