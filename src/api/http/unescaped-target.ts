@@ -40,6 +40,8 @@ export class StandInSocket extends Duplex {
     this.#socket = socket
     this.remoteAddress = socket.remoteAddress
     this.remotePort = socket.remotePort
+    // After an earlier request, the socket has the time limit of an idle connection, which would end a blocking query.
+    socket.setTimeout(0)
     // Node.js knows of no request on the socket, and would close it when the client closes its sending side.
     socket.removeAllListeners('end')
     socket.on('end', () => this.push(null)).on('close', () => this.destroy())

@@ -101,6 +101,15 @@ describe.each([false, true])('TLS: %s', (hasTls) => {
     expect(handled.map(({ path }) => path)).toEqual(paths)
   })
 
+  test('a blocking query on a reused connection has no time limit for being idle', async () => {
+    const { socket, handled } = await open(hasTls)
+    socket.write(http('GET /v1/kv/a'))
+    await once(socket, 'readable')
+    socket.write(http('GET /v1/kv/é?index=1'))
+    await eventually('it waits', () => handled.length === 2)
+    expect(handled[1]?.caller).toMatchObject({ timeout: 0 })
+  })
+
   test('such a request does not overtake a waiting one', async () => {
     const { listener, socket, handled } = await open(hasTls)
     socket.write(http('GET /v1/kv/a?index=1'))
