@@ -84,6 +84,8 @@ const comments = new Set(['note', 'reason'])
 /** Invalid bytes become U+FFFD, and a stray percent sign stays. */
 const decodeLeniently = (text: string): string => new URLSearchParams(`text=${text}`).get('text') ?? ''
 
+export const hasMalformedEscape = (text: string): boolean => /%(?![\da-f]{2})/i.test(text)
+
 function decode(text: string): string {
   const spaced = text.includes('+') ? text.replaceAll('+', ' ') : text
   if (!spaced.includes('%')) return spaced
@@ -91,7 +93,7 @@ function decode(text: string): string {
     return decodeURIComponent(spaced)
   } catch {
     // As in Go, only the form of an escape matters. Clients in other charsets add parameters that nobody reads.
-    if (!/%(?![\da-f]{2})/i.test(text)) return decodeLeniently(text)
+    if (!hasMalformedEscape(text)) return decodeLeniently(text)
     throw failure('api.failed', {
       reason: `invalid URL escape in the query: ${text}; use percent-encoding of UTF-8`,
     })

@@ -112,6 +112,10 @@ test.each([
   ['DELETE /v1/kv/a?cas=0&recurse', 400, 'Conflicting flags: cas=0&recurse='],
   ['PUT /v1/kv/a?acquire=b', 500, 'raft apply failed: invalid session "b"'],
   ['PUT /v1/kv/a?dc=x', 500, 'No path to datacenter'],
+  ['GET /v1/kv/%ff', 404, ''],
+  ['GET /v1/kv/%ff%zz', 400, 'Bad Request: invalid percent-encoding in the path %ff%zz'],
+  ['PUT /v1/kv/%ff', 400, 'Bad Request: invalid percent-encoding in the path %ff'],
+  ['DELETE /v1/kv/%ff', 400, 'Bad Request: invalid percent-encoding in the path %ff'],
   ['PUT /v1/kv/a%zz', 400, 'Bad Request: invalid percent-encoding in the path a%zz'],
 ])('%s fails with %i', async (line, status, text) => {
   const reply = await ask(registryWorld().api, line, { body: 'x' })

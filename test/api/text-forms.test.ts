@@ -156,8 +156,13 @@ test.each([
 })
 
 test('only paths with characters that cannot be seen are unprintable', () => {
-  expect(['/a%01', '/a%7F', '/a%E2%80%8B', '/a%C2%A0'].map(isUnprintable)).toEqual([true, true, true, true])
-  expect(['/a%20b', '/%C3%A9', '/%F0%9F%90%B3', '/a'].map(isUnprintable)).toEqual([
+  expect(['/a%01', '/a%7F', '/a%E2%80%8B', '/a%C2%A0'].map((path) => isUnprintable(path, 'GET'))).toEqual([
+    true,
+    true,
+    true,
+    true,
+  ])
+  expect(['/a%20b', '/%C3%A9', '/%F0%9F%90%B3', '/a'].map((path) => isUnprintable(path, 'GET'))).toEqual([
     false,
     false,
     false,

@@ -62,7 +62,10 @@ async function answer(api: ApiHandler, input: Buffer): Promise<void> {
     .toString('latin1', 0, end < 0 ? undefined : end)
     .split(' ')
   const [path = '', query = ''] = target.split('?')
-  const refused = refusing(() => isUnprintable(path) || cleanPath(path) !== path || 'served', RegistryError)
+  const refused = refusing(
+    () => isUnprintable(path, method) || cleanPath(path) !== path || 'served',
+    RegistryError,
+  )
   if (refused !== 'served') return
   const cancellation = new Cancellation()
   const reply = api({
@@ -92,7 +95,10 @@ async function foundedAgent(): Promise<ApiHandler> {
 async function keepKey(api: ApiHandler, input: Buffer): Promise<void> {
   const key = input.toString()
   const path = `/v1/kv/${encodeURIComponent(key)}`
-  const refused = refusing(() => isUnprintable(path) || cleanPath(path) !== path || 'served', RegistryError)
+  const refused = refusing(
+    () => isUnprintable(path, 'PUT') || cleanPath(path) !== path || 'served',
+    RegistryError,
+  )
   if (refused !== 'served') return
   const put = await ask(api, `PUT ${path}`, { body: 'x' })
   if (put.status === 400) return

@@ -58,7 +58,7 @@ export function guard({ blockedPaths, writersFrom }: HttpRules): Guard | undefin
     writersFrom.length === 0 || from === undefined || writers.check(from, familyOf(from))
   const isBlocked = (path: string): boolean => blockedPaths.some((prefix) => path.startsWith(prefix))
   return ({ method, path: encoded, route, from }) => {
-    const path = decodePath(encoded)
+    const path = decodePath(encoded, method)
     const name = (): string => path.slice(route?.pattern.length)
     if (isBlocked(path) || route?.exposes?.some((exposed) => isBlocked(exposed.replace('*', name)))) {
       return blocked('Endpoint is blocked by agent configuration')

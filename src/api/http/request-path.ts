@@ -8,8 +8,8 @@ import type { RouteIndex } from '../routing/route-index.ts'
 const unprintable = /[\p{C}\p{Zl}\p{Zp}]|(?! )\p{Zs}/u
 
 /** True if the path has an unprintable character. Throws `api.bad-request` for an invalid encoding. */
-export function isUnprintable(path: string): boolean {
-  return path.includes('%') && unprintable.test(decodePath(path))
+export function isUnprintable(path: string, method: string): boolean {
+  return path.includes('%') && unprintable.test(decodePath(path, method))
 }
 
 /**

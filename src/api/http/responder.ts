@@ -155,7 +155,7 @@ export class Responder {
       const inner = splitNamespacePrefix(clean).path
       const isPage =
         namespace === undefined && !isApiPath(inner) && isOfPage(this.#parts.ui, path, this.#rules.uiPath)
-      if (!isPage && this.#rules.refuseUnprintable && isUnprintable(path))
+      if (!isPage && this.#rules.refuseUnprintable && isUnprintable(path, method))
         return { ...emptyReply, status: 400 }
       if (!isPage && clean !== path) {
         refuseLostName(this.#parts.routes, { method, path: path.replace(/^\/+ns\/+[^/]+/, '') }, inner)

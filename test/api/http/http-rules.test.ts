@@ -37,6 +37,7 @@ test('blocked paths are rejected, with all paths below them', async () => {
   expect(await client.request('GET', '/v1/agent/self')).toMatchObject(blocked)
   expect(await client.request('GET', '/v1/kv/private/a')).toMatchObject(blocked)
   expect(await client.request('GET', '/v1/kv/%70rivate/a')).toMatchObject(blocked)
+  expect(await client.request('GET', '/v1/kv/%70rivate/%ff')).toMatchObject(blocked)
   expect((await client.request('GET', '/v1/kv/public')).status).toBe(200)
 })
 
