@@ -4,8 +4,8 @@ import { hasCurves } from '../entries/kinds/mesh.ts'
 import type { MeshOptions } from '../entries/primary.ts'
 
 /**
- * An agent cannot read an entry with a field that it does not know. Its proxies would get no configuration,
- * and a secondary datacenter would stop replicating entries.
+ * An agent ignores a field that it does not know. Its proxies would keep the default curves, and might share
+ * none with the others. A secondary datacenter would store the entry without the field.
  */
 export function whyUnreadable(entry: EntryData, agentsBelow: MeshOptions['agentsBelow']): string | undefined {
   const older = hasCurves(entry) ? (agentsBelow?.(gates.meshCurves) ?? []) : []
