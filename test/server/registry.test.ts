@@ -22,7 +22,7 @@ function registryOn(raft: object, state: Parts['state'], clock = new ManualClock
     tools: { clock, metrics: silentMetrics },
     state,
     stores: new Stores(state),
-    network: { datacenters: { here: 'dc1' } },
+    network: { datacenters: { here: 'dc1', isOpening: true, missing: () => [] } },
     resources: {},
     pools: new Promise(() => {}),
   }
@@ -68,6 +68,10 @@ test('a restore that is sent again waits for the first one, whose sender was los
   expect(await Promise.all([second, third])).toEqual([8, 9].map((index) => ({ index, losses: {} })))
   registry.stop()
   expect(clock.pending).toBe(0)
+})
+
+test('before its gossip runs, a server does not claim that no datacenter is missing', () => {
+  expect(() => registryOn({}, newStore()).missingDatacenters()).toThrow('No cluster leader')
 })
 
 const deposed = failure('raft.no-leader')

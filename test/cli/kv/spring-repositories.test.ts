@@ -93,3 +93,10 @@ test('an empty list is refused if another file has objects in that list', async 
   )
   expect(world.keys()).toEqual({})
 })
+
+test('an empty list of objects is also recognised within another list', async () => {
+  const files = { 'shop.yml': 'routes: [{filters: [{name: a}]}, {filters: []}]' }
+  expect(await (await keyWorld()).from('sync -spring', files)).toMatchObject(
+    saying(1, 'empty list of objects'),
+  )
+})

@@ -148,11 +148,11 @@ test('a drain in default holds everywhere at once, and is independent of one in 
 test('every namespace shows the silence of a host, and wakes its readers, but cannot remove it', async () => {
   const list = 'GET /ns/dev/v1/health/silences'
   const index = (await send(server, list)).header('x-consul-index')
-  const waiting = send(server, `${list}?index=${index}`)
+  const waiting = send(server, `${list}?index=${index}&wait=10m`)
   await server.put('/v1/health/silence', { Node: 'elsewhere', Reason: 'not in dev', TTL: '1h' })
   await server.put('/v1/health/silence', { Node: 'h', Reason: 'kernel', TTL: '1h' })
-  await waiting
   expect((await send(server, list)).json).toMatchObject([{ Node: 'h', Reason: 'kernel', IsOfHost: true }])
+  await waiting
   expect((await run('notifications', 'silence', '-namespace=prod')).stdout).toMatch(/whole host.*kernel/)
   expect((await send(server, 'DELETE /ns/dev/v1/health/silence?node=h')).status).toBe(400)
   for (const node of ['h', 'elsewhere']) await send(server, `DELETE /v1/health/silence?node=${node}`)
@@ -166,12 +166,15 @@ test('ending the drain of a host names the namespace that still drains it', asyn
   expect(stderr).toMatch(/^"h" is still drained in namespace dev: repairs in dev.*\n$/)
 })
 
-test('the drain of an external node stays in default, even if a copy has its ID', async () => {
+test('the drain and the silence of an external node stay in default, even if a copy has its ID', async () => {
   const node = { Node: 'rds', ID: '22222222-2222-4222-8222-222222222222', Address: '10.9.0.1' }
   for (const name of names) await server.put(`/ns/${name}/v1/catalog/register`, node)
   await server.put('/v1/catalog/override', { Node: 'rds', Maintenance: 'repairs' })
   expect(await get('/v1/health/node/rds')).toMatchObject([{ Status: 'critical' }])
   expect(await get('/ns/prod/v1/health/node/rds')).toEqual([])
+  await server.put('/v1/health/silence', { Node: 'rds', Reason: 'repairs', TTL: '1h' })
+  expect(await get('/ns/prod/v1/health/silences')).toEqual([])
+  await send(server, 'DELETE /v1/health/silence?node=rds')
 })
 
 test('a drain covers namespaces that the host joins later, survives a restore, and holds without servers', async () => {

@@ -2,6 +2,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { runSteps } from '../../../src/base/steps.ts'
 import { alertEvents } from '../../../src/features/notifications/alerts.ts'
 import { limits } from '../../../src/features/notifications/capacity.ts'
+import { compileFilter } from '../../../src/features/notifications/filter.ts'
 import { countAlerts } from '../../../src/features/notifications/list-alerts.ts'
 import { overtakers, splitByBacklog } from '../../../src/features/notifications/overtaking.ts'
 import type { Message, Outgoing } from '../../../src/features/notifications/records.ts'
@@ -153,6 +154,11 @@ test.each([
   world.authorizerOf = async () => ({ ...all, in: (name) => (name === 'prod' ? denied : all) })
   await world.after(600)
   expect(world.codes).toEqual(isLimited ? ['notifications-limited'] : [])
+})
+
+test('a filter on Namespaces does not exclude default, in which the hosts of other namespaces fail', () => {
+  const filter = compileFilter('dev in Namespaces')
+  expect(['default', 'dev', 'prod'].filter((name) => filter.excludes(name))).toEqual(['prod'])
 })
 
 test('a watch for a missing namespace raises a condition', async () => {
