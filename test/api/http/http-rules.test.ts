@@ -100,6 +100,7 @@ test('the page opens for any name in its URL, also one that requests may not con
     expect([name, status, headers['content-type']]).toEqual([name, 200, 'text/html; charset=utf-8'])
   }
   expect((await client.request('GET', '/v1/kv/a%0Ab')).status).toBe(400)
+  expect((await client.request('GET', '/v1/kv/%FF%0A')).status).toBe(400)
   expect((await client.request('GET', '/v1/kv/a//b')).status).toBe(307)
 })
 

@@ -349,8 +349,6 @@ test.each([
   ['/v1/kv/a%2F%2Fb', 200, '/v1/kv/a%2F%2Fb', undefined],
   ['/v1/kv/%2Fa/%2E%2E/b', 200, '/v1/kv/%2Fa/%2E%2E/b', undefined],
   ['/v1/kv/%01', 400, '', undefined],
-  ['/v1/kv/%ff', 200, '/v1/kv/%ff', undefined],
-  ['/v1/kv/%ff%01', 400, '', undefined],
   ['/v1/kv/%zz', 400, 'Bad Request: invalid percent-encoding in the path /v1/kv/%zz', undefined],
   [
     '/nope',
