@@ -71,19 +71,23 @@ test('the table has the topics of release 0.10.0, because snapshots list them', 
   expect(topics).toEqual(['table:virtual IP', 'table:virtual IP//api', 'table:virtual IP'])
 })
 
-/** A server that has restored a Consul snapshot with `api` and `db`, after `edit` has changed its bytes. */
-function migrated(edit: (snapshot: Buffer) => Buffer) {
-  const ours = storeAfter(counting, register(native('api')), register(native('db')))
-  const theirs = edit(Buffer.concat([...inConsulFormat(allTables, ours.snapshot(), 'dc1')]))
+function converted(theirs: Buffer): Buffer[] {
   const conversion = new Conversion(
     allTables,
     (text) => hash('sha256', text, 'base64'),
     () => {},
   )
+  return [...conversion.add(theirs), ...conversion.end()]
+}
+
+/** A server that has restored a Consul snapshot with `api` and `db`, after `edit` has changed its bytes. */
+function migrated(edit: (snapshot: Buffer) => Buffer) {
+  const ours = storeAfter(counting, register(native('api')), register(native('db')))
+  const theirs = edit(Buffer.concat([...inConsulFormat(allTables, ours.snapshot(), 'dc1')]))
   const { api, registry } = registryWorld()
   while (registry.state.applied < ours.applied) registry.apply(hashing)
   const restore = registry.state.restore()
-  for (const chunk of [...conversion.add(theirs), ...conversion.end()]) restore.add(chunk)
+  for (const chunk of converted(theirs)) restore.add(chunk)
   restore.finish(registry.state.applied)
   registry.apply(hashing)
   const list = async () => (await ask(api, 'GET /v1/internal/mesh/upstreams/web?default-policy=allow')).json
@@ -95,6 +99,38 @@ function replaced(bytes: Buffer, from: string, to: string): Buffer {
   expect(text).toContain(from)
   return Buffer.from(text.replace(from, to), 'latin1')
 }
+
+const meshOfOldConsul = [
+  register(sidecarOf('api')),
+  register(plain('outside')),
+  putEntry('service-defaults', 'API'),
+  putEntry('service-resolver', 'db'),
+  putEntry('service-intentions', '*', { Sources: [{ Name: 'web', Action: 'deny' }] }),
+  linking('out', 'legacy', '*'),
+]
+
+/** The same mesh as Consul 1.12 saves it, which is without virtual IPs. */
+function savedByOldConsul(): StateStore {
+  const ours = storeAfter(counting, ...meshOfOldConsul)
+  const theirs = Buffer.concat([...inConsulFormat(allTables, ours.snapshot(), 'dc1', 12)])
+  return restored(converted(theirs), ours.applied)
+}
+
+test.each([
+  ['in a restore at level 10', [hashing], []],
+  ['at the rise after a restore', [counting], [hashing]],
+])('the names of an old Consul get the addresses of new names %s', (_, before, after) => {
+  const backup = savedByOldConsul()
+  expect(addressesIn(backup)).toEqual({})
+  const store = restoredInto(storeAfter(...before), backup)
+  if (after.length > 0) expect(addressesIn(store)).toEqual({})
+  for (const command of after) apply(store, command)
+  expect(addressesIn(store)).toEqual(addressesIn(storeAfter(hashing, ...meshOfOldConsul)))
+  expect(Object.keys(addressesIn(store))).toEqual(['api', 'db', 'legacy'])
+  expect(store.connectInstances('api').run().value).toMatchObject([
+    { service: { taggedAddresses: { 'consul-virtual': { address: '240.178.44.185' } } } },
+  ])
+})
 
 test('a service that Consul imported from a peer is never listed', async () => {
   const { list } = migrated((snapshot) => replaced(snapshot, '\xa4Peer\xa0', '\xa4Peer\xa4west'))
@@ -153,26 +189,86 @@ const anyCommand: fc.Arbitrary<Command> = fc.oneof(
   name.map((each) => deleteEntry('service-defaults', each)),
   fc.constantFrom(deregister(''), deleteEntry('terminating-gateway', 'out')),
 )
-const step = fc.oneof(
-  { weight: 9, arbitrary: anyCommand },
-  fc.constantFrom('save' as const, 'restore' as const),
-)
+type Step = Command | 'save' | 'restore' | 'restore from before the rise'
+const stepsWith = (...others: readonly Step[]): fc.Arbitrary<Step[]> =>
+  fc.array(fc.oneof({ weight: 9, arbitrary: anyCommand }, fc.constantFrom(...others)), {
+    minLength: 20,
+    maxLength: 60,
+  })
+const beforeRise = fc.array(anyCommand, { maxLength: 15 })
 
-test('from the rise on, no name changes its address and no address its name, whatever is deleted or restored', () => {
-  const steps = fc.array(step, { minLength: 20, maxLength: 60 })
-  const property = fc.property(fc.array(anyCommand, { maxLength: 15 }), steps, (early, late) => {
-    // The two names meet at once. A name that first appears while its rival is absent would take the address.
-    let store = storeAfter(counting, ...early, hashing, register(native(first)), register(native(second)))
-    let backup = [...store.snapshot()]
-    const pairs = new Set<string>()
-    for (const each of ['save' as const, ...late]) {
-      if (each === 'save') backup = [...store.snapshot()]
-      else if (each === 'restore') store = restored(backup, store.applied + 1)
-      else apply(store, each)
-      for (const pair of Object.entries(addressesIn(store))) pairs.add(pair.join(' '))
-    }
-    for (const side of [0, 1])
-      expect(new Set([...pairs].map((pair) => pair.split(' ')[side])).size).toBe(pairs.size)
+/** The address of each name after the rise, and after each step. The old backup is taken between `earliest` and `early`. */
+function history(
+  earliest: readonly Command[],
+  early: readonly Command[],
+  late: readonly Step[],
+): Record<string, string>[] {
+  const oldBackup = storeAfter(counting, ...earliest)
+  // The two names meet at once. A name that first appears while its rival is absent would take the address.
+  let store = storeAfter(
+    counting,
+    ...earliest,
+    ...early,
+    hashing,
+    register(native(first)),
+    register(native(second)),
+  )
+  let backup = store
+  return ['save' as const, ...late].map((each) => {
+    if (each === 'save') backup = restored([...store.snapshot()], store.applied)
+    else if (each === 'restore') store = restoredInto(store, backup)
+    else if (each === 'restore from before the rise') store = restoredInto(store, oldBackup)
+    else apply(store, each)
+    return addressesIn(store)
+  })
+}
+
+type Pair = readonly [name: string, address: string]
+const pairsIn = (states: readonly Record<string, string>[]): Pair[] =>
+  states.flatMap((each) => Object.entries(each))
+const flipped = ([owner, address]: Pair): Pair => [address, owner]
+
+/** The left sides that appear with more than one right side. */
+function ambiguous(pairs: readonly Pair[]): string[] {
+  const groups = [...Map.groupBy(pairs, ([left]) => left)]
+  return groups.filter(([, all]) => new Set(all.map(([, right]) => right)).size > 1).map(([left]) => left)
+}
+
+test('from the rise on, no name changes its address and no address its name, whatever is deleted or restored from then', () => {
+  const property = fc.property(beforeRise, stepsWith('save', 'restore'), (early, late) => {
+    const pairs = pairsIn(history([], early, late))
+    expect([ambiguous(pairs), ambiguous(pairs.map(flipped))]).toEqual([[], []])
   })
   fc.assert(property, { seed: 158, numRuns: 60 })
+})
+
+/** Between the old backup and the rise, counted addresses change their owners. */
+const reshuffle = fc.tuple(fc.constantFrom([], [deregister('')]), beforeRise).map((parts) => parts.flat())
+
+test('with any number of restores from before the rise, no step hands an address that is in use to another name', () => {
+  const steps = stepsWith('save', 'restore', 'restore from before the rise')
+  const property = fc.property(beforeRise, reshuffle, steps, (earliest, early, late) => {
+    const states = history(earliest, early, late)
+    for (const at of states.keys())
+      expect(ambiguous(pairsIn(states.slice(at, at + 2)).map(flipped))).toEqual([])
+  })
+  fc.assert(property, { seed: 158, numRuns: 60 })
+})
+
+test('with one restore from before the rise, no address ever changes its name, unless two hashes collide', () => {
+  const steps = stepsWith('save', 'restore')
+  // The old backup lacks the row that keeps the two names apart.
+  const contested = addressOf({ offset: hashedOffset(first, 0) })
+  const property = fc.property(beforeRise, reshuffle, steps, steps, (earliest, early, before, after) => {
+    const pairs = pairsIn(history(earliest, early, [...before, 'restore from before the rise', ...after]))
+    expect(ambiguous(pairs.map(flipped)).filter((address) => address !== contested)).toEqual([])
+  })
+  fc.assert(property, { seed: 158, numRuns: 60 })
+})
+
+test('a second restore from before the rise gives a name the address that the first has taken from another', () => {
+  const twice = ['restore from before the rise', 'restore from before the rise'] as const
+  expect(history([register(native('db'))], [deregister('db'), register(native('api'))], twice)).toMatchObject(
+    [{ api: '240.0.0.1' }, { db: '240.180.110.5' }, { db: '240.0.0.1' }],
+  )
 })
