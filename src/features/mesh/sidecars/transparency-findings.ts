@@ -3,7 +3,7 @@ import { about, type Findings } from '../../../archive/finding.ts'
 import { emptyProxy, type ServiceProxy } from '../../../records/proxy.ts'
 import { entryLabel, type EntryOf } from '../entries/entry.ts'
 import { entryTable } from '../entries/table.ts'
-import { virtualIps } from '../virtual-ips.ts'
+import { addressOf, virtualIps, type VirtualIp } from '../virtual-ips.ts'
 
 type Defaults = EntryOf<'service-defaults' | 'proxy-defaults'>
 
@@ -40,9 +40,24 @@ export const transparencyFindings: Findings = (recordsOf, proxies) => {
     ),
     // No upstream names such a peer, so only the virtual IP of an import shows that it may be called.
     ...about(
-      recordsOf(virtualIps).flatMap(({ service: { name, peer } }) => (peer ? `${name} of ${peer}` : [])),
+      recordsOf(virtualIps)
+        .filter(({ service }) => service.peer !== '')
+        .map(nameOf),
       'solve',
       'Transparent proxies cannot call peers. Call these services outside the mesh, or stop importing them',
     ),
+    // Consul would give the freed address to the same name again.
+    ...about(
+      namesSharingAddresses(recordsOf(virtualIps)),
+      'solve',
+      'Transparent proxies cannot call names that share a virtual IP. Remove the instances and entries of one name, and add them again only after the migration',
+    ),
   ]
 }
+
+function namesSharingAddresses(all: readonly VirtualIp[]): string[] {
+  const shared = [...Map.groupBy(all, addressOf)].filter(([, owners]) => owners.length > 1)
+  return shared.map(([address, owners]) => `${owners.map(nameOf).join(' and ')} at ${address}`)
+}
+
+const nameOf = ({ service: { name, peer } }: VirtualIp): string => (peer ? `${name} of ${peer}` : name)

@@ -12,12 +12,21 @@ interface Cluster {
   readonly proxy?: object
   readonly defaults?: object
   readonly peer?: string
+  /** Of `api`. That of `db` is 1. */
+  readonly offset?: number
   readonly source?: string
 }
 
-function found(Mode: string, { proxy, defaults, peer = '', source = 'nomad' }: Cluster): string[] {
+function found(
+  Mode: string,
+  { proxy, defaults, peer = '', offset = 2, source = 'nomad' }: Cluster,
+): string[] {
+  const addresses = [
+    { service: { name: 'api', peer: '' }, offset },
+    { service: { name: 'db', peer }, offset: 1 },
+  ]
   const recordsOf = (table: unknown) =>
-    table === entryTable ? [entry('service-defaults', 'db', defaults)] : [{ service: { name: 'db', peer } }]
+    table === entryTable ? [entry('service-defaults', 'db', defaults)] : addresses
   const service = aService({
     id: 'p',
     kind: 'connect-proxy',
@@ -42,6 +51,7 @@ test.each<[Cluster, RegExp]>([
   [{ proxy: dialed }, /DialedDirectly from: p on n$/],
   [{ proxy: { MutualTLSMode: 'permissive' } }, /permissive mode of: p on n$/],
   [{ peer: 'west' }, /cannot call peers.*: db of west$/],
+  [{ offset: 1 }, /share a virtual IP.*: api and db at 240\.0\.0\.1$/],
 ])('%j blocks a migration only beside a transparent proxy', (cluster, text) => {
   expect(blockers(found('transparent', cluster))).toEqual([expect.stringMatching(text)])
   expect(blockers(found('direct', cluster))).toEqual([])
