@@ -245,6 +245,23 @@ test('a proxy that Consul registered with a service stays, and goes with it', as
   await agent.stop()
 })
 
+test('a transparent sidecar from Consul keeps its mode and its outbound port, also after a restart', async () => {
+  const Proxy = {
+    DestinationServiceName: 'web',
+    Mode: 'transparent',
+    TransparentProxy: { OutboundListenerPort: 15_002 },
+  }
+  await service('web-1-sidecar-proxy', { Kind: 'connect-proxy', Proxy })
+  for (const start of ['first', 'second']) {
+    const { agent } = await aWorld(dataDir)
+    expect(agent.services().get('web-1-sidecar-proxy')?.proxy, `the ${start} start`).toMatchObject({
+      mode: 'transparent',
+      transparentProxy: { outboundListenerPort: 15_002 },
+    })
+    await agent.stop()
+  }
+})
+
 test('configuration files override registrations from Consul', async () => {
   await check('alive', { TTL: 60e9 }, { ServiceID: '', Name: 'from Consul' })
   const definitions = {

@@ -197,3 +197,14 @@ describe('a datacenter that was its own primary', () => {
     expect([status, text]).toEqual([400, expect.stringContaining('dc1 is the primary datacenter')])
   })
 })
+
+test.each([
+  ['service-defaults', 'web'],
+  ['proxy-defaults', 'global'],
+])('a bootstrap entry %s/%s with the transparent mode is not created, with a warning', async (kind, name) => {
+  const { log, warnings } = warningsLog()
+  expect(await usableEntries([{ kind, name, mode: 'transparent' }], log)).toEqual([])
+  expect(warnings).toEqual([
+    expect.stringMatching(`NOT created.*${kind}/${name}.*transparent.* is not supported`),
+  ])
+})

@@ -1,10 +1,16 @@
 /** The list of the services that a transparent proxy may call. */
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
+import { bindFeatureRoutes } from '../../../../src/api/routing/route.ts'
 import { gates } from '../../../../src/base/format-level.ts'
+import { silentMetrics } from '../../../../src/base/metrics.ts'
+import { cacheRoutes } from '../../../../src/features/cache/routes.ts'
+import { Publisher } from '../../../../src/features/cache/server/publisher.ts'
 import { decidingIntention } from '../../../../src/features/mesh/intentions/decision.ts'
+import { intentionHandlers } from '../../../../src/features/mesh/intentions/server.ts'
 import { tokens } from '../../../support/access-control.ts'
 import { ask, registryWorld } from '../../../support/api-world.ts'
+import { sharedParts, TestHost, TestServer } from '../../cache/world.ts'
 import { deregister, linking, native, plain, register, sidecarOf } from '../catalog/world.ts'
 import { allHttp, entry, meshWorld, resolver, speaks, type MeshWorld } from '../chain/world.ts'
 import { intentionOf } from '../envoy/states.ts'
@@ -100,6 +106,27 @@ test('each change of the list raises its index', async () => {
     world.registry.state.flush()
     expect((await waiting).text).not.toBe(before.text)
   }
+})
+
+test('a client agent receives only the rows that change, so none for a name outside the mesh', async () => {
+  const host = new TestHost()
+  const shared = sharedParts(host.clock)
+  const server = new TestServer(host.clock, undefined, shared, (core) => [
+    ...intentionHandlers()(core),
+    ...bindFeatureRoutes(cacheRoutes, undefined, new Publisher(core, silentMetrics, shared)),
+  ])
+  host.connect(server)
+  server.registry.apply({ type: 'raise-format-level', level: gates.transparentProxies })
+  server.registry.apply(register(native('db')))
+  const target = `${path}?default-policy=allow&stale`
+  await host.get(target)
+  host.received = ''
+  for (const service of [plain('job'), native('api')]) {
+    server.registry.apply(register(service))
+    await host.pass(1_000)
+  }
+  expect(host.received.match(/240\.[\d.]+/g)).toEqual(['240.178.44.185'])
+  expect((await host.get(target)).json).toMatchObject([{ Name: 'api' }, { Name: 'db' }])
 })
 
 test('a token needs the intentions of the caller, and learns that names are hidden', async () => {

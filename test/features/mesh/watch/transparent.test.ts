@@ -23,6 +23,7 @@ import { loadingIn } from '../../../../src/features/mesh/xds/loading.ts'
 import type { ApiHandler } from '../../../../src/ports/request.ts'
 import { serviceProxy } from '../../../../src/records/proxy.ts'
 import { ManualClock } from '../../../support/manual-clock.ts'
+import { imported, peersIn } from '../../peering/reads/imports.ts'
 import { register, sidecarOf } from '../catalog/world.ts'
 import { allHttp, entry, meshWorld, redirect, resolver, router, splitter } from '../chain/world.ts'
 import { FakeAgent } from './fake-agent.ts'
@@ -89,7 +90,7 @@ function cluster(...entries: readonly ConfigEntry[]) {
     clock.advance(ms)
     await settle()
   }
-  return { refusal, agent, asked, intercepted, follow, put, pass, stop: () => cancellation.cancel() }
+  return { refusal, server, agent, asked, intercepted, follow, put, pass, stop: () => cancellation.cancel() }
 }
 
 const outboundOf = (state: SidecarState): Resource | undefined =>
@@ -270,6 +271,21 @@ test('MeshDestinationsOnly closes the way out, even of a listener that Envoy kee
   await pass(timeoutMs)
   expect(clusterOf(restarted(), 'original')).toContain('STATIC')
   expect(loadingIn(restarted())('cluster', 'original-destination')).toBe(false)
+})
+
+test('imports get no filter chain, so their addresses pass through unless MeshDestinationsOnly closes them', async () => {
+  const { server, follow, put } = cluster(intention('*'))
+  const peers = peersIn((command) => server.registry.write(command))
+  await peers.create('east', { sharedNames: ['db', 'vault'] })
+  await peers.put(imported('db', 1), imported('vault', 2))
+  const state = await follow(transparent)
+  const waysOut = (): unknown[] => [addressesOf(state()), outboundOf(state())?.json['default_filter_chain']]
+  expect(waysOut()).toEqual([[apiIp, dbIp, closed], expect.any(Object)])
+  const resources = JSON.stringify(envoyResources(state()))
+  expect(resources).toContain('10.0.0.1')
+  expect(resources).not.toContain('10.9.0.')
+  await put(entry('mesh', 'mesh', { TransparentProxy: { MeshDestinationsOnly: true } }))
+  expect(waysOut()).toEqual([[apiIp, dbIp, closed], undefined])
 })
 
 const held = [
