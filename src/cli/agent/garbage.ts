@@ -17,8 +17,13 @@ const tightShare = 0.75
 const heapBytesMax = 256 * MiB
 /** Collections take at most this share of the time, … */
 const timeShare = 0.25
-/** … except above this share of the host's memory, for as long as they get the process below it. */
+/** … except above this share of the host's memory. */
 const urgentShare = 0.85
+/**
+ * A collection during a flood may leave the process just above `urgentShare`. Waiting out the time share then let 100 MiB
+ * of new garbage pile up, which gets a small container killed. So growth by this share makes the next collection urgent.
+ */
+const regrowthShare = 0.04
 
 /**
  * Frees the memory that a client agent needed only at startup. An idle agent allocates so little that V8 would never run a full
@@ -36,18 +41,19 @@ export function collectGarbageWhenTight(): void {
   if (process.platform !== 'linux') return
   let reclaim: (() => void) | 'loading' | undefined
   let notBeforeMs = 0
-  let didHelp = true
+  let urgentAbove = urgentShare
   memory.onGrowth = () => {
     if (reclaim === 'loading' || process.memoryUsage.rss() < hostBytes / 2) return
     if (!reclaim) {
       reclaim = 'loading'
       return void reclaimer().then((loaded) => (reclaim = loaded))
     }
-    const [beganMs, share] = [performance.now(), anonymousBytes() / hostBytes]
-    const isDue = beganMs >= notBeforeMs ? share > tightShare : didHelp && share > urgentShare
+    const beganMs = performance.now()
+    const isDue = anonymousBytes() / hostBytes > (beganMs >= notBeforeMs ? tightShare : urgentAbove)
     if (!isDue || getHeapStatistics().used_heap_size > heapBytesMax) return
     reclaim()
-    didHelp = anonymousBytes() < urgentShare * hostBytes
+    const leftShare = anonymousBytes() / hostBytes
+    urgentAbove = leftShare < urgentShare ? urgentShare : leftShare + regrowthShare
     notBeforeMs = beganMs + (performance.now() - beganMs) / timeShare
   }
 }
