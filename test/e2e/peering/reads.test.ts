@@ -100,7 +100,7 @@ test('a shared name follows the health of the peer on every agent, and never fal
   const each = async () => (await Promise.all([server, client, older].map(shared))).flat()
   await server.put('/v1/peering/prod', { SharedNames: ['mail'] })
   await registerLocal('mail')
-  await becomes(async () => 'mail' in (await server.get<object>('/v1/catalog/services')), true)
+  await becomes(async () => 'mail' in (await server.get<object>('/v1/catalog/services?local')), true)
   await becomes(async () => new Set(await each()), new Set(['10.9.0.1']))
   await register('mail', '10.9.0.1', 'critical')
   await becomes(async () => new Set(await each()), new Set(['NXDOMAIN', '']))
