@@ -163,7 +163,7 @@ export const aclSettings = featureSettings({
     }),
     initialManagement: setting('acl.tokens.initial_management', {
       kind: 'text',
-      help: 'Secret of a token with all permissions, created when the cluster starts for the first time',
+      help: 'Secret of a token with all permissions. The leader creates the token if it is missing, unless you deleted it',
       example: exampleToken,
       olderNames: ['acl_master_token', 'acl.tokens.master'],
       convert: secret,
