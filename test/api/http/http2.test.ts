@@ -124,7 +124,7 @@ test('unencoded bytes in the address are UTF-8', async () => {
   const { client } = await serve(async ({ path, query }) => reply(decodeURIComponent(`${path} ${query}`)))
   const get = (target: string) => client.request('GET', Buffer.from(target).toString('latin1'))
   expect((await get('/v1/kv/größe?filter=voilà')).body.toString()).toBe('/v1/kv/größe filter=voilà')
-  expect((await client.request('GET', '/v1/kv/\xff')).status).toBe(400)
+  expect((await client.request('PUT', '/v1/kv/\xff')).status).toBe(400)
   // The redirect has a header that is too long to send.
   void get(`/v1/kv//${'ä'.repeat(12_000)}`).catch(() => {})
   expect((await get('/v1/kv/a')).status).toBe(200)
