@@ -2,7 +2,7 @@
 import { withoutLogin } from '../../base/net/without-login.ts'
 import { CliError } from '../cli-error.ts'
 
-const address = /^([a-z]+:\/\/)?(\[[^\]]*\]|[^:]*)(:\d+)?(\/.*)?$/i
+const address = /^([a-z]+:\/\/)?(\[[^\]]*\]|[^:/]*)(:\d+)?(\/.*)?$/is
 const beforeScheme = /,(?= *[a-z]+:\/\/)/i
 const loginWithoutPassword = /^[^:]*@/
 
