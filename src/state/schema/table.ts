@@ -219,8 +219,6 @@ type Declaration<Row, Unique extends string, Group extends string> = Writes<Row>
   readonly onNameChange?: (service: string, state: StateWriter, index: number) => void
   /** Runs at the end of the log entry that raises the format level to that of the table. `before` is the level until then. */
   readonly onLevelReached?: (before: number, state: StateWriter, index: number) => void
-  /** The format level at which `onLevelReached` runs, if that is above the level of the table. */
-  readonly awaitedLevel?: number
   /** By the name of another table. Runs at the end of a log entry for each record that it changed there. */
   readonly onRecordChange?: Readonly<
     Record<string, (change: RecordChange<never>, state: StateWriter) => void>
@@ -241,15 +239,9 @@ type Declaration<Row, Unique extends string, Group extends string> = Writes<Row>
       readonly present: readonly Row[]
       /** The present records of another table of the namespace. */
       presentIn<Other extends Stamped>(table: TableRef<Other>): readonly Other[]
-      /** The saved records of a table in `afterRestoreReads`. */
-      savedIn<Other extends Stamped>(table: TableRef<Other>): readonly Other[]
-      /** The services that have a proxy or a native instance in the backup. */
-      readonly savedMeshNames: ReadonlySet<string>
     },
     restore: Restore & { readonly index: number; readonly savedLevel: number },
   ) => readonly Row[] | undefined
-  /** The other tables whose saved records `afterRestore` needs. The leader holds those records meanwhile. */
-  readonly afterRestoreReads?: readonly TableRef[]
   /** Records of other tables that a user's restore leaves as they are, also if they are absent. */
   readonly preservedInRestore?: (
     present: readonly Row[],

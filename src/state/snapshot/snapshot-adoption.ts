@@ -8,7 +8,6 @@ import { gates } from '../../base/format-level.ts'
 import { failure } from '../../base/failure.ts'
 import { withoutLevel4Fields, withSentProxy } from '../../records/service.ts'
 import { levelOf } from '../commands/core-commands.ts'
-import { BackupFacts } from './backup-facts.ts'
 import { BlockWriter } from './blocks.ts'
 import { encodeFrames, type Frame } from './frames.ts'
 import { countLoss, lossOf, lostVersions, type Losses } from './losses.ts'
@@ -82,6 +81,7 @@ export function adoption(schema: Schema, owner: Owner): Adoption {
   let frames: Frame[] = []
   let offset = owner.indexOffset
   let count = 0
+  let savedLevel = 0
   const footprint = new SnapshotFootprint()
   const losses: Losses = {}
   const lose = (what: string): void => countLoss(losses, what)
@@ -94,16 +94,17 @@ export function adoption(schema: Schema, owner: Owner): Adoption {
   const renewed = new Set(schema.tables.filter(({ isNewAfterRestore }) => isNewAfterRestore).map(tableTopic))
   const held = heldTables(schema, owner)
   const heldTopics = new Set([...held.keys()].map(tableTopic))
-  const backup = new BackupFacts(schema, held.keys())
   let isPreserved: ReturnType<typeof preservedRecords> = new Map()
   const reader = new SnapshotReader(schema, (kind, body) => {
     owner.onRecord?.(kind, body)
-    backup.note(kind, body)
     // The offset of this cluster follows the head instead, so the records are recounted.
     if (kind === kinds.indexOffset) return
-    if (kind === kinds.head) isPreserved = preservedRecords(schema, owner)
+    if (kind === kinds.head) {
+      savedLevel = (body as Head).format
+      isPreserved = preservedRecords(schema, owner)
+    }
     if (kind === kinds.end) {
-      for (const frame of framesAfterRestore(schema, held, owner, offset, backup)) add(...frame)
+      for (const frame of framesAfterRestore(schema, held, owner, offset, savedLevel)) add(...frame)
       for (const frame of preservedFrames(isPreserved, owner)) add(...frame)
       return add(kind, { records: count } satisfies End)
     }
@@ -181,7 +182,7 @@ function* framesAfterRestore(
   held: ReadonlyMap<Table, Stamped[]>,
   owner: Owner,
   offset: number,
-  { level: savedLevel, recordsIn: savedIn, meshNames: savedMeshNames }: BackupFacts,
+  savedLevel: number,
 ): Generator<Frame> {
   const { restore, position } = owner
   if (!restore) return
@@ -191,8 +192,7 @@ function* framesAfterRestore(
     const present = owner.recordsOf(table)
     // The log entry of the restore has at least this index.
     const index = present.reduce((most, each) => Math.max(most, each.modifyIndex), position + offset) + 1
-    const known = { saved, present, presentIn, savedIn, savedMeshNames }
-    const records = table.afterRestore?.(known, { ...restore, index, savedLevel })
+    const records = table.afterRestore?.({ saved, present, presentIn }, { ...restore, index, savedLevel })
     if (!records) continue
     for (const record of records) yield [table.snapshotKind, record]
     yield [kinds.scope, [tableTopic(table), index] satisfies IndexRow]

@@ -142,8 +142,8 @@ export class Tables implements StateWriter {
   }
 
   levelRaised(before: number): void {
-    for (const { onLevelReached, level, awaitedLevel = level } of this.schema.tables) {
-      if (onLevelReached && before < awaitedLevel && awaitedLevel <= this.formatLevel)
+    for (const { onLevelReached, level } of this.schema.tables) {
+      if (onLevelReached && before < level && level <= this.formatLevel)
         this.#due.push(() => onLevelReached(before, this, this.applied))
     }
   }

@@ -119,35 +119,12 @@ function withoutNewOwners(saved: readonly VirtualIp[], present: readonly Virtual
   })
 }
 
-/** The names to which an entry gives an address. */
-function namesIn(entry: ConfigEntry | undefined): readonly string[] {
-  if (entry?.kind === 'terminating-gateway') return entry.services.map(({ name }) => name)
-  return entry && kindsOfServices.includes(entry.kind) ? [entry.name] : []
-}
-
 function onEntryChange({ before, after, index }: RecordChange<ConfigEntry>, state: StateWriter): void {
-  for (const name of [before, after].flatMap(namesIn)) settle(name, state, index)
-}
-
-/** Snapshots of Consul before 1.13 bring no addresses. Such names start with their hash, like new ones. */
-function withMissing(saved: readonly VirtualIp[], wanted: readonly string[], index: number): VirtualIp[] {
-  const rows = [...saved]
-  const used = new Set(saved.map(({ offset }) => offset))
-  const known = new Set(saved.flatMap(({ service }) => (service.peer ? [] : foldCase(service.name))))
-  for (const name of wanted) {
-    if (name === wildcard || known.has(foldCase(name))) continue
-    const offset = firstFreeHash(name, (each) => used.has(each))
-    rows.push({ service: { name, peer: '' }, offset, createIndex: index, modifyIndex: index })
-    used.add(offset)
-    known.add(foldCase(name))
+  for (const entry of [before, after]) {
+    if (entry?.kind === 'terminating-gateway') {
+      for (const { name } of entry.services) settle(name, state, index)
+    } else if (entry && kindsOfServices.includes(entry.kind)) settle(entry.name, state, index)
   }
-  return rows
-}
-
-/** The same for such a snapshot that was restored before the rise to format level 10. */
-function assignMissing(_before: number, state: StateWriter, index: number): void {
-  const named = state.rows(entryTable).all().flatMap(namesIn)
-  for (const name of [...state.catalog.mesh.names().inMesh, ...named]) settle(name, state, index)
 }
 
 /** The address is added on reads and not stored, so that anti-entropy on agents finds no difference. */
@@ -180,13 +157,7 @@ export const tables: readonly Table[] = [
     consul: { type: 32, since },
     decodedAs: 'ServiceVirtualIP',
     afterRestoreLevel: gates.transparentProxies,
-    afterRestoreReads: [entryTable],
-    afterRestore({ saved, present, savedIn, savedMeshNames }, { index }) {
-      const wanted = [...savedMeshNames, ...savedIn(entryTable).flatMap(namesIn)]
-      return withoutNewOwners(withMissing(saved, wanted, index), present)
-    },
-    awaitedLevel: gates.transparentProxies,
-    onLevelReached: assignMissing,
+    afterRestore: ({ saved, present }) => withoutNewOwners(saved, present),
     showInstance,
     onNameChange: settle,
     onRecordChange: { [entryTable.name]: onEntryChange },

@@ -119,17 +119,12 @@ function savedByOldConsul(): StateStore {
 test.each([
   ['in a restore at level 10', [hashing], []],
   ['at the rise after a restore', [counting], [hashing]],
-])('the names of an old Consul get the addresses of new names %s', (_, before, after) => {
-  const backup = savedByOldConsul()
-  expect(addressesIn(backup)).toEqual({})
-  const store = restoredInto(storeAfter(...before), backup)
-  if (after.length > 0) expect(addressesIn(store)).toEqual({})
+])('the names of an old Consul get no address %s, but with their next entry', (_, before, after) => {
+  const store = restoredInto(storeAfter(...before), savedByOldConsul())
   for (const command of after) apply(store, command)
-  expect(addressesIn(store)).toEqual(addressesIn(storeAfter(hashing, ...meshOfOldConsul)))
-  expect(Object.keys(addressesIn(store))).toEqual(['api', 'db', 'legacy'])
-  expect(store.connectInstances('api').run().value).toMatchObject([
-    { service: { taggedAddresses: { 'consul-virtual': { address: '240.178.44.185' } } } },
-  ])
+  expect(addressesIn(store)).toEqual({})
+  apply(store, putEntry('service-intentions', 'api', { Sources: [{ Name: 'web', Action: 'allow' }] }))
+  expect(addressesIn(store)).toEqual({ api: '240.178.44.185' })
 })
 
 test('a service that Consul imported from a peer is never listed', async () => {
