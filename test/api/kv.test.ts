@@ -1,4 +1,5 @@
-import { describe, expect, test } from 'vitest'
+import { performance } from 'node:perf_hooks'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { ask, registryWorld } from '../support/api-world.ts'
 
 test('a key is shown with the fields, the order and the exact flags of Consul', async () => {
@@ -183,6 +184,10 @@ test('a long list leaves room for others while it is put together', async () => 
       cas: undefined,
     })
   }
+  // Each step takes a microsecond, so that the number of pauses does not depend on the machine's speed.
+  let nowMs = performance.now()
+  const clock = vi.spyOn(performance, 'now').mockImplementation(() => (nowMs += 0.001))
+  onTestFinished(() => clock.mockRestore())
   for (const [question, rows] of [
     ['?keys', count],
     ['?recurse', count],
