@@ -99,10 +99,8 @@ export function adoption(schema: Schema, owner: Owner): Adoption {
     owner.onRecord?.(kind, body)
     // The offset of this cluster follows the head instead, so the records are recounted.
     if (kind === kinds.indexOffset) return
-    if (kind === kinds.head) {
-      savedLevel = (body as Head).format
-      isPreserved = preservedRecords(schema, owner)
-    }
+    if (kind === kinds.head)
+      [savedLevel, isPreserved] = [(body as Head).format, preservedRecords(schema, owner)]
     if (kind === kinds.end) {
       for (const frame of framesAfterRestore(schema, held, owner, offset, savedLevel)) add(...frame)
       for (const frame of preservedFrames(isPreserved, owner)) add(...frame)
