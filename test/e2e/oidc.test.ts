@@ -193,6 +193,7 @@ test('a second datacenter offers the method of the primary one, copies the perso
     ...(await agent.get<object>('/v1/acl/auth-method/sso')),
     TokenLocality: 'local',
   })
+  await eventually('the policy is copied', () => east.get('/v1/acl/policy/name/change'))
   await east.put('/v1/acl/binding-rule', { AuthMethod: 'sso', BindType: 'policy', BindName: 'change' })
   expect(await sdkAt(east).acl.oidcCallback(await signInAt(east))).toMatchObject({
     Local: true,
