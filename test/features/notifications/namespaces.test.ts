@@ -12,6 +12,13 @@ import type { Command } from '../../../src/state/index.ts'
 import { check, instance, removal } from '../history/world.ts'
 import { node, silence, watchOf, World } from './world.ts'
 
+const allowed: Authorizer = {
+  id: 'all',
+  allows: () => true,
+  allowsAllBelow: () => true,
+  allowsAnyRecord: () => true,
+}
+
 function everywhere(world: World, ...commands: Command[]): void {
   world.write(...commands)
   for (const name of ['dev', 'prod']) world.writeIn(name, ...commands)
@@ -120,13 +127,7 @@ test('a new namespace is covered, and its alerts close when it is deleted', asyn
 
 test('a token reports where it may read, and raises a condition for the rest', async () => {
   const world = await healthy()
-  const all: Authorizer = {
-    id: 'all',
-    allows: () => true,
-    allowsAllBelow: () => true,
-    allowsAnyRecord: () => true,
-  }
-  world.authorizerOf = async () => ({ ...denied, in: (name) => (name === 'dev' ? all : denied) })
+  world.authorizerOf = async () => ({ ...denied, in: (name) => (name === 'dev' ? allowed : denied) })
   everywhere(world, instance('web-1', 'critical'))
   expect(await titles(world)).toEqual(['[CRITICAL] dc1/dev: web is down, 0 of 1 healthy'])
   expect(world.notifier.conditions()).toEqual([
@@ -145,13 +146,7 @@ test.each([
   ['Namespace != dev', true],
 ])('the filter %s needs rights in prod: %s', async (filter, isLimited) => {
   const world = await healthy({ filter })
-  const all: Authorizer = {
-    id: 'all',
-    allows: () => true,
-    allowsAllBelow: () => true,
-    allowsAnyRecord: () => true,
-  }
-  world.authorizerOf = async () => ({ ...all, in: (name) => (name === 'prod' ? denied : all) })
+  world.authorizerOf = async () => ({ ...allowed, in: (name) => (name === 'prod' ? denied : allowed) })
   await world.after(600)
   expect(world.codes).toEqual(isLimited ? ['notifications-limited'] : [])
 })
