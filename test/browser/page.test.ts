@@ -22,7 +22,12 @@ pageForEachTest(
 )
 
 const open = (agent: AgentProcess, view = '') => page.goto(`http://${agent.host}:8500/ui/${view}`)
-const row = (name: string) => page.locator('.rows').getByRole('link', { name })
+/** A row also has the reason of a failure, so that of `shop` can name the node `consul-2`. */
+const row = (name: string) =>
+  page
+    .locator('.rows')
+    .getByRole('link')
+    .filter({ has: page.getByText(name, { exact: true }) })
 const button = (name: string) => page.getByRole('button', { name, exact: true })
 
 /** Leadership may move at any time, so page and API are compared until they agree. */
