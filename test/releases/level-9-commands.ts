@@ -57,7 +57,7 @@ export const externalNodeStory: readonly Step[] = [
   override('', { maintenance: 'kernel' }),
 ]
 
-function peering(
+export function peering(
   verb: ChangePeering['verb'],
   name: string,
   patch?: PeeringPatch,

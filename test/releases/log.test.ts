@@ -15,7 +15,7 @@ function logOf(release: string): RecordedLog {
 }
 
 // Releases 0.5.0 and 0.6.0 have the same level.
-test.each(['0.3.0', '0.4.0', ...ifFull('0.5.0'), '0.6.0', '0.7.0', '0.8.0', '0.9.0', '0.10.0'])(
+test.each(['0.3.0', '0.4.0', ...ifFull('0.5.0'), '0.6.0', '0.7.0', '0.8.0', '0.9.0', '0.10.0', '0.11.0'])(
   'the log of %s gives the same entries, results, hashes and snapshots as it did there',
   async (release) => {
     const recorded = logOf(release)
@@ -86,6 +86,7 @@ test.each([
   { release: '0.8.0', level: 7, refusals: refusalsOfLevel6 },
   { release: '0.9.0', level: 8, refusals: refusalsOfLevel8 },
   { release: '0.10.0', level: 9, refusals: refusalsOfLevel9 },
+  { release: '0.11.0', level: 10, refusals: refusalsOfLevel9 },
 ])('the log of $release has every command of level $level, and the refusals of its tables', (expected) => {
   const { observations } = logOf(expected.release)
   const types = observations.flatMap((line) => /^\d+ ([^:]+): bytes/.exec(line)?.[1] ?? [])

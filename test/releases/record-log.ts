@@ -28,6 +28,14 @@ import { anyLevel6Command, expiryStory, outageStory } from './level-6-commands.t
 import { anyLevel7Command, departureStory } from './level-7-commands.ts'
 import { creationStory, deletionStory, hiddenTagStory, within, type Step } from './level-8-commands.ts'
 import { externalNodeStory, hostAlert, peeringStory, productionStory } from './level-9-commands.ts'
+import {
+  countedAddressStory,
+  curvesStory,
+  hashedAddressStory,
+  listingStory,
+  ownExportsStory,
+  peerSilenceStory,
+} from './level-10-commands.ts'
 import { replay, type RecordedLog } from './replay.ts'
 
 const sample = <T>(arbitrary: fc.Arbitrary<T>, seed: number, numRuns: number): T[] =>
@@ -126,9 +134,17 @@ const plan: readonly Step[] = [
   ...peeringStory,
   ...within('dev', peeringStory),
   { type: 'delete-namespace', name: 'dev', force: false },
+  ...countedAddressStory,
+  { type: 'raise-format-level', level: 10 },
+  ...hashedAddressStory,
+  ...listingStory,
+  ...ownExportsStory,
+  ...curvesStory,
+  ...peerSilenceStory,
   // The replay restores a snapshot with these records, and then goes on.
   ...sample(mixed(anyLevel7Command), 10, 200),
   ...peeringStory,
+  ...hashedAddressStory,
 ]
 
 const stores = new Stores(newStore())
