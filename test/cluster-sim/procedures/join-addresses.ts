@@ -78,6 +78,7 @@ const replacedAfterContact =
     const green = site.single(greenName, 2)
     green.machine.clockOffsetMs = clockOffsetMs
     await green.start().write('green')
+    await green.announcesCluster()
     await meet(site, { app, blue }[caller], green)
     pointNameAt(site, 2)
     await blue.stop('SIGTERM')

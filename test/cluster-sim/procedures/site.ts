@@ -132,6 +132,13 @@ export class Agent {
     return this.#until('the members', members, names)
   }
 
+  /** A new leader takes writes a moment before it has its cluster's ID. Until then, every pool admits it. */
+  announcesCluster(): Promise<void> {
+    type Self = { Member: { Tags: Record<string, string> } }
+    const tags = async () => Object.keys((await this.json<Self>('agent/self')).Member.Tags)
+    return this.#until('the tag', async () => (await tags()).filter((tag) => tag === 'cluster'), 'cluster')
+  }
+
   async conditions(): Promise<string[]> {
     return Object.keys(
       (await this.json<{ Stats: { conditions?: object } }>('agent/self')).Stats.conditions ?? {},
