@@ -624,6 +624,8 @@ export interface Endpoints {
     query: {
       /** Returns only the items that match this expression. */
       filter?: string
+      /** Also lists the namespaces and peers that get the service. */
+      peers?: true
       dc?: string
       stale?: true
       max_stale?: string
@@ -4338,7 +4340,7 @@ export interface Consumer {
   Address: string
   /** Its token. Empty without ACLs. */
   AccessorID: string
-  /** How it reads. `agent` is an unknown client of an agent that does not report its readers. `share` is a namespace that has the service as a shared name, and `export` any other peer that gets it. */
+  /** How it reads. `agent` is an unknown client of an agent that does not report its readers. With `?peers`, `share` is a namespace that has the service as a shared name, and `export` any other peer that gets it. */
   Via: 'http' | 'stream' | 'dns' | 'watch' | 'xds' | 'agent' | 'share' | 'export'
   /** Its last read. */
   LastSeen: string

@@ -24,7 +24,10 @@ const ways: Partial<Record<Consumer['Via'], 'viaStream' | 'viaWatch' | 'viaShare
 }
 
 export const useServiceConsumers = (service: string): Live<Consumer[]> =>
-  useOptional(request('GET /v1/catalog/consumers/{service}', { path: { service } }), intervalMs)
+  useOptional(
+    request('GET /v1/catalog/consumers/{service}', { path: { service }, query: { peers: true } }),
+    intervalMs,
+  )
 
 export function ServiceConsumers({ name }: { name: string }): ComponentChildren {
   return <Consumers live={useServiceConsumers(name)} service={name} />

@@ -1,6 +1,6 @@
 import { coordinate as coordinateRecord } from '../../../src/records/coordinate.ts'
 import { returned } from '../from-record.ts'
-import { inNamespace, done, filter, operation, type Topic } from '../operation.ts'
+import { inNamespace, done, filter, operation, present, type Topic } from '../operation.ts'
 import {
   about,
   choice,
@@ -59,7 +59,7 @@ const consumer = model('Consumer', 'A client that has read a service or key in t
   AccessorID: 'Its token. Empty without ACLs.',
   Via: choice(
     ['http', 'stream', 'dns', 'watch', 'xds', 'agent', 'share', 'export'],
-    'How it reads. `agent` is an unknown client of an agent that does not report its readers. `share` is a namespace that has the service as a shared name, and `export` any other peer that gets it.',
+    'How it reads. `agent` is an unknown client of an agent that does not report its readers. With `?peers`, `share` is a namespace that has the service as a shared name, and `export` any other peer that gets it.',
   ),
   LastSeen: time('Its last read.'),
   Watching: flag('It has a blocking query or a stream open.'),
@@ -211,7 +211,11 @@ export const catalog: Topic = {
     }),
     operation('listConsumers', 'GET /v1/catalog/consumers/{service}', 'List who reads a service', {
       ...consumers,
-      parameters: { ...ofService, ...filter },
+      parameters: {
+        ...ofService,
+        ...filter,
+        'peers?': present('Also lists the namespaces and peers that get the service.'),
+      },
     }),
     operation('listKeyConsumers', 'GET /v1/catalog/key-consumers/{key}', 'List who reads a key', {
       ...consumers,

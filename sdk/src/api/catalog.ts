@@ -101,9 +101,16 @@ export class Catalog extends Endpoints {
     return this.write('PUT', path`/v1/catalog/deregister`, { options, body: what })
   }
 
-  /** Who has read the service in the last 24 hours, on any host. Only in Proconsul. */
-  consumers(service: string, options?: ReadOptions): Read<Consumers> {
-    return this.read(path`/v1/catalog/consumers/${service}`, options, { decode: consumersIn<Consumer> })
+  /**
+   * Who has read the service in the last 24 hours, on any host. `peers` adds the namespaces and peers that get it.
+   * Only in Proconsul.
+   */
+  consumers(
+    service: string,
+    { peers, ...options }: { readonly peers?: boolean } & ReadOptions = {},
+  ): Read<Consumers> {
+    const request = { ...options, query: { peers, ...options.query } }
+    return this.read(path`/v1/catalog/consumers/${service}`, request, { decode: consumersIn<Consumer> })
   }
 
   /** Who has read the key, and whether they have its current version. Only in Proconsul. */

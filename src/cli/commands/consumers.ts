@@ -28,7 +28,8 @@ export const catalogConsumers = agentCommand({
       ...(missing ? ['missing-services'] : []),
     ]
     if (paths.length !== 1) throw new CliError('Specify exactly one of: a service, -key=KEY or -missing')
-    const { body, headers } = await api.send('GET', `/v1/catalog/${paths[0]}`, { query: { filter } })
+    const query = { filter, peers: args.length > 0 }
+    const { body, headers } = await api.send('GET', `/v1/catalog/${paths[0]}`, { query })
     const consumers = api.read<Consumer[]>(body)
     const isFiltered = headers['x-consul-results-filtered-by-acls'] === 'true'
     // An agent does not tell a caller without a token what it has left out.

@@ -64,6 +64,8 @@ export async function listOfService(context: ConsumersContext, call: Call): Prom
   const name = nameOf(call, 'service name')
   checkOptions(context, call)
   const readers = await collect(context, call, { topic: 'service', name })
+  // A client that was generated from the API description of 0.10.0 fails on the values of `Via` that peers have.
+  if (!call.query.has('peers')) return listReply(call, readers)
   const peers = peersGetting(name, {
     state: registry.state,
     place,

@@ -34,7 +34,7 @@ async function tokenWith(Rules: string, AccessorID?: string): Promise<string> {
 
 const reads = (namespace: string) => `namespace "${namespace}" { service_prefix "" { policy = "read" } }`
 const consumers = (service: string, token?: string) =>
-  ask(`GET /ns/infra/v1/catalog/consumers/${service}?filter=Peer!=""`, undefined, token)
+  ask(`GET /ns/infra/v1/catalog/consumers/${service}?peers&filter=Peer!=""`, undefined, token)
 
 beforeAll(async () => {
   await agent.start()
@@ -50,6 +50,10 @@ beforeAll(async () => {
   )
 })
 afterAll(() => agent.kill())
+
+test('a client that does not ask for peers gets none, because it may not know their values of Via', async () => {
+  expect((await ask('GET /ns/infra/v1/catalog/consumers/db')).json).toEqual([])
+})
 
 test('the consumers of a service include its shares and exports', async () => {
   const toDev = { Peer: 'ns-dev', PeerNamespace: 'dev', Watching: true }
@@ -69,7 +73,7 @@ test('the consumers of a service include its shares and exports', async () => {
 test('so they do for the entry exported-services, and for a peer that has yet to connect', async () => {
   await ask('POST /v1/peering/token', { PeerName: 'east' })
   await output('services export -name=ledger -consumer-peers=east')
-  const [row] = (await ask('GET /v1/catalog/consumers/ledger')).json
+  const [row] = (await ask('GET /v1/catalog/consumers/ledger?peers')).json
   expect(row).toMatchObject({ Via: 'export', Peer: 'east', Watching: false })
   expect(row).not.toHaveProperty('PeerNamespace')
   expect(await output('catalog consumers ledger')).toMatch(/\neast +export +not connected\n/)
