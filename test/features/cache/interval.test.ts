@@ -154,6 +154,16 @@ test('a frozen server leaves the entry unconfirmed two seconds after the confirm
   expect((await host.get(web)).headers).toMatchObject({ 'X-Consul-Knownleader': 'false' })
 })
 
+test('a host that has offered nothing does not wait for the interval that its frozen server would like', async () => {
+  const { host, untilConfirmed } = await busyServer()
+  host.configuredAgeMs = 1_000
+  await host.pass(1_000)
+  await untilConfirmed()
+  host.isFrozen = true
+  await host.pass(3_000)
+  expect((await host.get(web)).headers).toMatchObject({ 'X-Consul-Knownleader': 'false' })
+})
+
 test('a confirmation that has waited in a buffer does not make the entry look fresh', async () => {
   const { host, untilConfirmed } = await busyServer()
   await untilConfirmed()

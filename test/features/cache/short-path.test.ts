@@ -1,14 +1,16 @@
 /** Lone confirmations bypass the reader of a stream. */
 import { expect, onTestFinished, test } from 'vitest'
 import { streamRequest } from '../../../src/features/cache/protocol.ts'
+import { outdatedMs } from '../../../src/ports/request.ts'
 import { tokens } from '../../support/access-control.ts'
 import { TestHost } from './world.ts'
 
 const reads = 'service_prefix "" { policy = "read" } node_prefix "" { policy = "read" }'
 
-async function openStream() {
+async function openStream({ hasSlowLookups = false } = {}) {
   const { access, set } = tokens({ secret: reads })
-  const host = new TestHost({ access })
+  const slowCallers = { of: async (secret: string) => access.callers.of(secret) }
+  const host = new TestHost({ access: hasSlowLookups ? { ...access, callers: slowCallers } : access })
   const request = streamRequest({ subjects: [['service:web', '']] }, 'secret')
   onTestFinished(() => request.cancellation.cancel())
   const { stream, onShortPath } = await host.reached.api(request)
@@ -51,3 +53,18 @@ test.each([undefined, 'node_prefix "" { policy = "read" }'])(
     expect(state.isEnded).toBe(true)
   },
 )
+
+test('a revoked token gets no confirmation while its lookup is pending', async () => {
+  const { set, state, sentIn } = await openStream({ hasSlowLookups: true })
+  set('secret', undefined)
+  expect(await sentIn(1_000)).toEqual([])
+  expect(state.isEnded).toBe(true)
+})
+
+test('a server that has lost touch with the leader ends the stream, instead of confirming it', async () => {
+  const { server, state, sentIn } = await openStream()
+  await sentIn(outdatedMs)
+  server.loseLeader(outdatedMs + 1)
+  expect(await sentIn(500)).toEqual([])
+  expect(state.isEnded).toBe(true)
+})

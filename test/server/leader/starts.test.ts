@@ -26,6 +26,7 @@ const oldProcessJoins: Step = (world) => world.hear('join', world.member)
 const fails: Step = (world) => world.hear('failed', { ...restarted(world), status: 'failed' })
 const firstTicket = (world: SyncWorld) => world.ticket({ processSecret: 'new', isStart: true })
 const olderAgentsTicket: Step = (world) => world.ticket({ processSecret: 'new' })
+const oldProcessesTicket: Step = (world) => world.ticket({ isStart: true })
 const wholeSync: Step = async (world) => world.inventory(['db', 'web'], { ticket: await firstTicket(world) })
 const tokenIsDeleted: Step = (world) => (world.mayWriteNode = false)
 const election: Step = (world) => world.term++
@@ -39,6 +40,7 @@ test.each<[string, 'failed' | 'left', Step[], 'never' | 'at once' | 'after a sec
   ['a new node syncs before its join', 'left', [firstTicket, joins], 'never'],
   ['a new node fetches no ticket', 'left', [joins], 'after a second'],
   ['its ticket is of an earlier term', 'left', [firstTicket, election, joins], 'after a second'],
+  ['the ticket is that of the process before it', 'left', [oldProcessesTicket, joins], 'after a second'],
   ['its token may not add the node', 'left', [tokenIsDeleted, joins, firstTicket], 'at once'],
   ['its agent is of 0.10.0', 'left', [joins, olderAgentsTicket], 'at once'],
   ['an old process is added again', 'left', [oldProcessJoins], 'at once'],

@@ -31,3 +31,21 @@ test('only the first ticket that a start receives may wait for a storm', async (
   while (sent.length < replies.length) await catalog.fetchTicket()
   expect(sent).toEqual([true, true, false])
 })
+
+test.each([
+  [false, false],
+  [true, true],
+  [undefined, true],
+])(
+  'the read in a ticket is complete only if the leader says so: IsPartial %s',
+  async (IsPartial, isPartial) => {
+    const catalog = new NodeCatalog({
+      clock: new ManualClock(),
+      catalog: async () => jsonReply({ Ticket: 'a', Reads: { Services: '{}', Checks: '[]', IsPartial } }),
+      datacenter: 'dc1',
+      node: aNode(),
+      processSecret: 'secret',
+    })
+    expect(await catalog.fetchTicket()).toMatchObject({ reading: { isPartial } })
+  },
+)
