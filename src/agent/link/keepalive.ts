@@ -20,6 +20,7 @@ interface KeepaliveParts {
   readonly onTimeout: () => void
 }
 
+/** The usual time between two confirmations of a cache. A busy server takes longer, but still answers the ping. */
 const confirmationGapMs = 1_000
 
 export class Keepalive {

@@ -73,7 +73,7 @@ interface Attempt {
   /** The server follows an entry that has left the stream. */
   hasRemoved?: true
   receivedAtMs: number
-  /** The last silence that was longer than the interval of confirmations. */
+  /** The last silence that outlasted the interval of confirmations, or the pause that the server reported in `quietMs`. */
   silence?: { readonly fromMs: number; readonly untilMs: number }
   head: Head
   /** Undefined until the first confirmation. */

@@ -221,9 +221,9 @@ export class HostStream {
   /** False in any doubt. The reader then takes the time to find out. */
   #hasSameRightsNow(): boolean {
     try {
-      const lookup = this.#rights.renew()
-      lookup?.catch(() => {})
-      return !lookup && this.#rights.authorizer?.id === this.head.rights
+      const pendingLookup = this.#rights.renew()
+      pendingLookup?.catch(() => {})
+      return !pendingLookup && this.#rights.authorizer?.id === this.head.rights
     } catch {
       return false
     }
