@@ -50,6 +50,8 @@ const steady = (text: string): string =>
     .replace(/([0-9a-f]{2}:){15,}[0-9a-f]{2}/g, 'ID')
     .replace(/-----BEGIN[^"]*/g, 'PEM')
     .replace(/"(\w*(Index|Ms|Bytes|Hash|SerialNumber|process|capacity))":("[^"]*"|\d+)/g, '"$1":0')
+    // The history numbers its entries, and a start does not always leave the same number of them.
+    .replace(/"ID":\d+/g, '"ID":0')
     .replace(/\d{4}-\d\d-\d\dT[\d:.]+Z/g, 'TIME')
 
 function questionsFor(route: Route): readonly Question[] {
