@@ -4,6 +4,8 @@
  * message layout increases `newestLevel`, at most once. See "Format levels" in src/state/DESIGN.md.
  */
 export const firstLevel = 1
+/** This release reads every level, but writes only from this one on. A leader first raises older data to it. */
+export const floorLevel = 10
 export const newestLevel = 10
 
 /**

@@ -8,6 +8,7 @@ import type { UserEvent } from '../../src/ports/events.ts'
 import type { GroupHealth, GroupOperator, RaftView, TimelineEntry } from '../../src/ports/operator.ts'
 import type { Consistency, KeyedPool, Registry, Restored, StateSnapshot } from '../../src/ports/registry.ts'
 import { type ApiHandler, type ApiReply, type ApiRequest, replyOf } from '../../src/ports/request.ts'
+import { floorLevel } from '../../src/base/format-level.ts'
 import { Listeners } from '../../src/base/listeners.ts'
 import { failure } from '../../src/base/failure.ts'
 import {
@@ -76,6 +77,12 @@ export class LocalRegistry implements Registry {
     { raft: soleLeader(), registry: this, member: () => undefined },
     0,
   )
+
+  /** Handlers and leaders never see a level below the floor. A lower one lets a test `apply` old data, and then raise it. */
+  constructor(level = floorLevel) {
+    this.stores.apply(2, { type: 'raise-format-level', level })
+    this.stores.flush()
+  }
 
   /** Those that answer, by name. */
   pools: readonly KeyedPool[] = []

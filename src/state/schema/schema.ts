@@ -58,7 +58,8 @@ export class Schema {
 
   /** A snapshot may only contain the kind if its `format` is at least this. Undefined for an unknown kind. */
   levelOfKind(number: number): number | undefined {
-    return levelOfKind(number) ?? this.#byKind.get(number)?.table.level
+    const declared = this.#byKind.get(number)
+    return declared ? (declared.table.level ?? firstLevel) : levelOfKind(number)
   }
 
   commandNumbered(number: number): CommandDeclaration | undefined {
@@ -81,7 +82,7 @@ export class Schema {
 
   /** The format level that the cluster must have before the command may be written to the log. */
   levelOf(type: Command['type']): number {
-    return isCoreType(type) ? levelOf(type) : this.command(type).level
+    return isCoreType(type) ? levelOf(type) : (this.command(type).level ?? firstLevel)
   }
 
   /** Like `levelOf`, for a command whose content may need a higher level than its type. */
@@ -137,8 +138,8 @@ function refuseClashes({ tables, commands, kinds: declared }: Schema): void {
   requireRange('command number', numbers, { min: 1, max: 255 })
   requireRange('snapshot kind', snapshotKinds, { min: 1, max: 255 })
   const levels = [
-    ...tables.map(({ name, level }): Claim => [name, level]),
-    ...commands.map(({ type, level }): Claim => [type, level]),
+    ...tables.map(({ name, level = firstLevel }): Claim => [name, level]),
+    ...commands.map(({ type, level = firstLevel }): Claim => [type, level]),
   ]
   requireRange('format level', levels, { min: firstLevel, max: newestLevel })
 }

@@ -77,8 +77,8 @@ export interface CommandDeclaration<Own extends TableCommand = TableCommand> {
   readonly type: Own['type']
   /** The first byte of its log entries. */
   readonly number: number
-  /** The format level that introduced the command. */
-  readonly level: number
+  /** The format level that the command needs, if that is above `floorLevel`. */
+  readonly level?: number | undefined
   /** The level that a command needs if it has a field of a later level. */
   levelFor?(command: Own): number
   /** Measures how long the write took. */
@@ -168,8 +168,8 @@ type Declaration<Row, Unique extends string, Group extends string> = Writes<Row>
   readonly record: RecordType<Row>
   readonly key: (data: Unstamped<Row>) => string
   readonly snapshotKind: number
-  /** The format level that introduced the table. */
-  readonly level: number
+  /** The format level that introduced the table, if that is above `floorLevel`, or if the table has `onLevelReached`. */
+  readonly level?: number
   /** The level that a record needs if it has a field of a later level. A cluster below it refuses to restore them. */
   readonly levelOf?: (record: Row) => number
   /** The level of each later field that a record can do without. A cluster below it restores the record without the field. */

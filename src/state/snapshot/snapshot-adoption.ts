@@ -151,7 +151,7 @@ export function adoption(schema: Schema, owner: Owner): Adoption {
 /** The tables that decide what a restore leaves in them, each with a list for its saved records. */
 function heldTables({ tables }: Schema, { restore, formatLevel }: Owner): ReadonlyMap<Table, Stamped[]> {
   const deciding = tables.filter(
-    ({ afterRestore, level, afterRestoreLevel = level }) =>
+    ({ afterRestore, level = 1, afterRestoreLevel = level }) =>
       restore && afterRestore && afterRestoreLevel <= formatLevel,
   )
   return new Map(deciding.map((table) => [table, []]))

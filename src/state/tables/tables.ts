@@ -142,7 +142,7 @@ export class Tables implements StateWriter {
   }
 
   levelRaised(before: number): void {
-    for (const { onLevelReached, level } of this.schema.tables) {
+    for (const { onLevelReached, level = firstLevel } of this.schema.tables) {
       if (onLevelReached && before < level && level <= this.formatLevel)
         this.#due.push(() => onLevelReached(before, this, this.applied))
     }
