@@ -34,5 +34,5 @@ jobs:
       - uses: actions/setup-node@v5
         with:
           node-version-file: .node-version
-      - run: scripts/get-release.sh 0.10.0
+      - run: scripts/get-release.sh 0.11.0
       - run: npm run ${{ matrix.search }}

@@ -14,10 +14,11 @@ export type Release =
   | '0.8.0'
   | '0.9.0'
   | '0.10.0'
+  | '0.11.0'
 
 /** The only release that runs beside this one. */
-export const lastRelease: Release = '0.10.0'
-export const lastReleaseLevel = 9
+export const lastRelease: Release = '0.11.0'
+export const lastReleaseLevel = 10
 
 const root = join(import.meta.dirname, '../..')
 
