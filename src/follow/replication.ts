@@ -128,15 +128,14 @@ class TableCopier<Row> {
       status.isRunning = false
       this.lastError = undefined
     })
-    const basis = (): string => String(table.basis?.())
-    let copied = { basis: '', cluster: undefined as string | undefined, isComplete: true }
-    let asked = { basis: '', since: 0 }
-    const knownIndex = (): number => (copied.basis === basis() ? status.index : 0)
+    let copied = { cluster: undefined as string | undefined, isComplete: true }
+    let since = 0
+    const knownIndex = (): number => status.index
     const token = (): string => tokens?.get('replication') ?? ''
     const target = (): string => {
       // Only a full round resends the rows that were omitted.
-      asked = { basis: basis(), since: copied.isComplete ? knownIndex() : 0 }
-      return `${table.path}?since=${asked.since}`
+      since = copied.isComplete ? status.index : 0
+      return `${table.path}?since=${since}`
     }
     const ask = async (query: string): Promise<Page<Row>> => {
       const request = { ...apiRequest('GET', `${table.path}?${query}`), headers: tokenHeaderOf(token()) }
@@ -149,7 +148,7 @@ class TableCopier<Row> {
       const first = answer.isWhole || answer.cluster === copied.cluster ? answer : await ask('since=0')
       const pages = [first]
       for (let { next } = first; next !== undefined; next = pages.at(-1)?.next)
-        pages.push(await ask(`since=${first.isWhole ? 0 : asked.since}&after=${encodeURIComponent(next)}`))
+        pages.push(await ask(`since=${first.isWhole ? 0 : since}&after=${encodeURIComponent(next)}`))
       // The next round includes what changed since the first page.
       const index = indexIn(reply)
       const page = { ...first, rows: pages.flatMap(({ rows }) => rows) }
@@ -166,7 +165,7 @@ class TableCopier<Row> {
     const request = { subject, target, token, knownIndex, waitMs, intervalMs, retry, cancellation: leading }
     const follow = createFollow({ ...tools, handler })
     for await (const { index, cluster, omission } of follow(request, copy)) {
-      copied = { basis: asked.basis, cluster, isComplete: !omission }
+      copied = { cluster, isComplete: !omission }
       Object.assign(status, { index, succeededAtMs: registry.nowMs() })
       this.#note(omission ? new Error(omission) : undefined)
     }

@@ -13,8 +13,6 @@ export interface ReplicatedTable<Row> {
   readonly path: string
   /** Changes within this time are copied together. */
   readonly intervalMs: number
-  /** Changes when copies may have been lost other than by a restore. All rows are then compared. */
-  basis?(): number
   /** Throws if the reply is a failure. */
   read(reply: ApiReply): Page<Row>
   keyOf(row: Row): string

@@ -40,7 +40,7 @@ const expiredIn = (store: StateStore) => store.table(expiredTable).rows().all()
 
 function expire(store: StateStore): Command {
   const rows: View['rows'] = (table) => store.table(table).rows()
-  return planExpiry({ rows, catalog: store.catalog, formatLevel: store.formatLevel }, ttl, nowMs)
+  return planExpiry({ rows, catalog: store.catalog }, ttl, nowMs)
 }
 
 function restore(store: StateStore): Command {

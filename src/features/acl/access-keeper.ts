@@ -9,14 +9,12 @@ import { tokenWithPolicies } from '../../access/new-token.ts'
 import { hasCopies } from '../../access/token-policies.ts'
 import type { Clock } from '../../base/clock.ts'
 import { anonymousAccessorId } from '../../base/failure.ts'
-import { gates } from '../../base/format-level.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { AclReplication } from '../../ports/acl.ts'
 import type { Registry } from '../../ports/registry.ts'
 import { Lifetimes, type WallClock } from '../../server/leader/lifetimes.ts'
 import type { LeaderTask } from '../../server/leader/task-loop.ts'
 import type { ConfigWithAcl } from './settings.ts'
-import { changeAccess } from './commands.ts'
 
 interface KeeperParts {
   readonly registry: Pick<Registry, 'state' | 'datacenter' | 'write' | 'hashOf' | 'newId'> & WallClock
@@ -41,7 +39,6 @@ export function keepAccess(
   const keepInitialToken = initialTokenKeeper(parts, config.acl.initialManagement?.reveal())
   return {
     purpose: 'write the built-in policies and tokens, or remove expired tokens',
-    level: changeAccess.level,
     topics: registry.state.access.all('policies').topics,
     async run() {
       if (isPrimary) await writeMissingBuiltIns(registry)
@@ -66,11 +63,9 @@ async function markSecondary({ registry }: KeeperParts): Promise<void> {
 
 /** Copies that nobody updates must not count as complete when token replication is enabled again; see `hasCopies`. */
 async function unmarkStaleCopies({ registry, replication }: KeeperParts): Promise<void> {
-  const { access, formatLevel } = registry.state
   // Copied policies prove that this is not a primary with a mistyped `primary_datacenter`.
   if (!replication || replication.tokens || replication.policies.index === 0) return
-  // Servers of 0.6.0 would deny anonymous requests instead of asking the primary.
-  if (formatLevel < gates.plainAclCopies || !hasCopies(access)) return
+  if (!hasCopies(registry.state.access)) return
   await registry.write({ type: 'change-access', set: {}, remove: { tokens: [anonymousAccessorId] } })
 }
 

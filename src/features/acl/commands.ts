@@ -1,5 +1,4 @@
 /** Applies the two ACL log commands. They are part of a released format, so the order of their steps must never change. */
-import { gates } from '../../base/format-level.ts'
 import type {
   AccessData,
   AccessKind,
@@ -19,7 +18,6 @@ const tableOf = (kind: AccessKind): TableRef => accessTables[kind]
 export const changeAccess: CommandDeclaration<ChangeAccessCommand> = {
   type: 'change-access',
   number: 60,
-  level: gates.acls,
   apply({ set, remove, inSecondary = false }, state, index) {
     for (const kind of ['policies', 'roles', 'tokens'] as const) {
       const refused = conflictOf(state, kind, { set: set[kind] ?? [], remove: remove[kind] ?? [] })
@@ -39,7 +37,6 @@ export const changeAccess: CommandDeclaration<ChangeAccessCommand> = {
 export const bootstrapAccess: CommandDeclaration<BootstrapAccessCommand> = {
   type: 'bootstrap-access',
   number: 61,
-  level: gates.acls,
   apply({ token, resetIndex }, state, index) {
     const tokens = state.rows(accessTables.tokens)
     if (resetIndex !== tokens.mark) return { done: false }
@@ -72,10 +69,6 @@ function conflictOf(
   const what = kind === 'policies' ? 'Policy' : 'Role'
   return `Invalid ${what}: A ${what} with Name ${JSON.stringify(taken.name)} already exists`
 }
-
-/** The field that a secondary datacenter adds to its deletions. */
-export const asSecondary = (formatLevel: number): Pick<ChangeAccessCommand, 'inSecondary'> =>
-  formatLevel >= gates.plainAclCopies ? { inSecondary: true } : {}
 
 interface Removal {
   readonly ids: readonly string[]

@@ -27,7 +27,7 @@ export function openServerAccess(server: Omit<ServerPorts, 'callerOf'>, tokens: 
   server.conditions.add(() => {
     const message = methods
       .run()
-      .value.flatMap((method) => whyOff(method, registry.state.formatLevel) ?? [])
+      .value.flatMap((method) => whyOff(method) ?? [])
       .join('. ')
     return message === '' ? [] : [{ code: 'auth-method-off', message }]
   })

@@ -6,7 +6,6 @@ import type { AclReplication } from '../../ports/acl.ts'
 import type { Registry } from '../../ports/registry.ts'
 import type { Page, ReplicatedTable, Replicator } from '../../ports/replication.ts'
 import type { AccessRecord } from '../../state/index.ts'
-import { asSecondary, changeAccess } from './commands.ts'
 
 type Kind = keyof AclReplication
 type Copied = AccessRecord<Kind>
@@ -53,8 +52,6 @@ function tableOf(registry: Pick<Registry, 'state' | 'write'>, kind: Kind): Repli
     name: `acl-${kind}`,
     path: `/v1/internal/acl/records/${kind}`,
     intervalMs: 1_000,
-    // Below level 6, deleting an auth method also deletes all tokens that carry its name.
-    basis: () => (kind === 'tokens' ? state.access.all('authMethods').run().index : 0),
     read(reply) {
       const page = decodeJson(reply) as Omit<Page<Copied>, 'rows'> & { readonly records: readonly Copied[] }
       return { ...page, rows: page.records }
@@ -68,11 +65,10 @@ function tableOf(registry: Pick<Registry, 'state' | 'write'>, kind: Kind): Repli
       ('policies' in record && record.policies.some((id) => lacks('policies', id))) ||
       ('roles' in record && record.roles.some((id) => lacks('roles', id))),
     async write({ added, changed, removed }) {
-      if (state.formatLevel < changeAccess.level) throw new Error('some servers here must be upgraded first')
       // Removals come first, because new records may reuse the names.
       const removals = [...inPieces(removed.map(idOf), pieceBytes)].map((ids) => ({
         remove: { [kind]: ids },
-        ...asSecondary(state.formatLevel),
+        inSecondary: true as const,
       }))
       // Updates may revoke permissions, so they must not wait behind new records for which there is no room.
       const pieces = [changed, added].flatMap((records) => [...inPieces(records.map(dataOf), pieceBytes)])

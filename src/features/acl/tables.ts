@@ -1,5 +1,4 @@
 /** The five ACL tables. Their two log commands change several tables atomically. */
-import { gates } from '../../base/format-level.ts'
 import { reservedIdPrefix } from '../../access/built-in.ts'
 import { authMethod, bindingRule, policy, role, token } from '../../records/access.ts'
 import { accessTables } from '../../state/access-reader.ts'
@@ -9,7 +8,6 @@ import { bootstrapAccess, changeAccess } from './commands.ts'
 import { convertToken } from './legacy-tokens.ts'
 
 const common = {
-  level: gates.acls,
   keysIgnoreCase: true,
   command: [changeAccess],
   // `snapshot decode` shows these records with our own field names.

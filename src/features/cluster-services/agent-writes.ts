@@ -151,8 +151,7 @@ async function askLeader(
   const reply = await ask({ method, path, query, headers, body, cancellation })
   const { [ownerHeader]: owner, ...others } = reply.headers
   if (reply.status !== 404 || owner) return { ...reply, headers: others }
-  const reason =
-    'the leader does not accept cluster services; upgrade all servers, and set cluster_services.enabled on them'
+  const reason = 'the leader does not accept cluster services; set cluster_services.enabled on all servers'
   if (view.rows(instanceTable).size > 0) throw failure('api.failed', { reason })
   if (host !== '-')
     log.warn(`a service on another host belongs to this server alone, because ${reason}`, { host })

@@ -1,7 +1,6 @@
 /** Runs on the leader: keeps the definition of an instance that its TTL removes, restores it, and forgets it after a day. */
 import type { HeldCheck } from '../../agent/local/checks/held-check.ts'
 import { masked, needsConfirmation } from '../../agent/local/checks/masks.ts'
-import { gates } from '../../base/format-level.ts'
 import { maintenanceCheckId } from '../../base/rules/check-ids.ts'
 import { endpointOf, ownSenderOf, restorableMs } from '../../base/rules/expired-instances.ts'
 import type { Registry } from '../../ports/registry.ts'
@@ -55,7 +54,7 @@ export function planExpiry(
   lastSender?: string,
 ): ExpireCommand | ChangeCommand {
   const [change, instance] = [planEviction(state, id), instanceOf(state, id)]
-  if (!instance || state.formatLevel < gates.expiredClusterServices) return change
+  if (!instance) return change
   const checks = state
     .rows(checkTable)
     .where('service', id)
@@ -119,7 +118,6 @@ export function forgetOldInstances(
 ): LeaderTask {
   return {
     purpose: 'forget expired cluster services',
-    level: gates.expiredClusterServices,
     async run() {
       const rows = registry.state.table(expiredTable).rows().all()
       const excess = rows.length - expiredMax

@@ -1,6 +1,5 @@
 /** The instances that were deregistered because their TTL had expired. A heartbeat restores them. */
 import { askedId } from '../../agent/local/checks/own-check-ids.ts'
-import { gates } from '../../base/format-level.ts'
 import { field, record, stamps } from '../../records/record.ts'
 import { number, text, type TypeOf } from '../../records/types.ts'
 import { table, type CommandDeclaration, type Table } from '../../state/schema/table.ts'
@@ -36,7 +35,6 @@ export function planForgetting(rows: readonly ExpiredRow[]): ForgetCommand {
 const forget: CommandDeclaration<ForgetCommand> = {
   type: 'forget-expired-services',
   number: 194,
-  level: gates.expiredClusterServices,
   apply({ rows }, state, index) {
     const stored = state.rows(expiredTable)
     const current = rows.filter(({ id, modifyIndex }) => stored.get(id)?.modifyIndex === modifyIndex)
@@ -56,7 +54,6 @@ export const expiredTable: Table<ExpiredRow, never, 'check' | 'endpoint'> = tabl
   },
   command: [forget],
   snapshotKind: 192,
-  level: gates.expiredClusterServices,
   consul: 'none',
   isDerived: true,
   lostAs: 'expired cluster services',

@@ -13,9 +13,6 @@ export function viewOf(state: StateReader): View {
     get catalog() {
       return state.catalog
     },
-    get formatLevel() {
-      return state.formatLevel
-    },
   }
 }
 

@@ -1,5 +1,4 @@
 /** Runs on the leader: handles the cluster service requests that servers forward. */
-import { gates } from '../../base/format-level.ts'
 import type { OwnerContext } from '../../api/agent-context.ts'
 import type { Call } from '../../api/call.ts'
 import { callerOf, normalIp } from '../../api/caller-address.ts'
@@ -14,7 +13,6 @@ import type { Logger } from '../../base/logger.ts'
 import type { AddressGuard } from '../../ports/local-services.ts'
 import type { Registry } from '../../ports/registry.ts'
 import type { ApiReply } from '../../ports/request.ts'
-import { formatLevelTopic } from '../../state/index.ts'
 import { callersClaims, claimsOn, reach, refusalOf } from './claims.ts'
 import { restorableAs } from './expired-instances.ts'
 import { checkOf, viewOf } from './instances.ts'
@@ -36,8 +34,6 @@ export const ownerHeader = 'X-Proconsul-Owner'
 const attemptsMax = 4
 /** A service with no more checks than this may use the reserve. */
 const checksShareMax = 1_000
-/** A new cluster raises its format level shortly after its first election. */
-const levelMsMax = 5_000
 
 export interface LeaderParts extends Pick<Rules, 'isStarting'> {
   readonly registry: Registry
@@ -46,8 +42,6 @@ export interface LeaderParts extends Pick<Rules, 'isStarting'> {
   readonly nodeName: string
   readonly guard: AddressGuard
   readonly leading: () => Leading
-  /** Whether a server holds the cluster below the format level of cluster services. */
-  readonly hasOldServer: () => boolean
 }
 
 export function leaderHandlers(parts: LeaderParts): readonly BoundRoute[] {
@@ -64,14 +58,9 @@ function replayRemoval(_context: unknown, _call: Call, { result }: Receipt): Api
 }
 
 async function answer(parts: LeaderParts, run: Run<OwnerContext>, call: Call): Promise<ApiReply> {
-  const { registry } = parts
   const host = call.request.headers[hostHeader]
   if (host === undefined)
     throw failure('api.not-found', { reason: 'only servers use this path; send the request to /v1/agent/' })
-  if (registry.state.formatLevel < gates.clusterServices) {
-    if (parts.hasOldServer()) throw failure('api.not-found', { reason: 'not all servers are upgraded' })
-    await levelRaised(parts)
-  }
   if (host !== '-' && (normalIp(host) !== host || !parts.guard(host))) {
     const reason = `${host} is outside cluster_services.allowed_cidrs of the leader; give all servers the same list`
     throw failure('api.failed', { reason })
@@ -158,16 +147,4 @@ function aim(
   if (outcome.is === 'lost')
     for (const { host } of outcome.found) leading().formerOwners.noteRequest(target, host)
   throw refusalOf(target, outcome)
-}
-
-function levelRaised({ registry, clock }: LeaderParts): Promise<void> {
-  return new Promise((resolve) => {
-    const end = (): void => {
-      unwatch()
-      cancel()
-      resolve()
-    }
-    const unwatch = registry.state.watch([formatLevelTopic], end)
-    const cancel = clock.after(levelMsMax, end)
-  })
 }

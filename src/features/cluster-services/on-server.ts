@@ -1,6 +1,4 @@
 /** Assembles cluster services on a server that has them enabled. */
-import { gates } from '../../base/format-level.ts'
-import { serverOf } from '../../agent/membership/tags.ts'
 import { countConditions } from '../../api/count-limit.ts'
 import type { BoundRoute } from '../../api/routing/route.ts'
 import type { Condition } from '../../base/condition.ts'
@@ -59,10 +57,6 @@ export function open(
     return current
   }
   const ask: ApiHandler = (request) => (cluster as ClusterPorts).ask(request)
-  const hasOldServer = (): boolean =>
-    (cluster?.pool.members() ?? [])
-      .map(serverOf)
-      .some((each) => each && each.status !== 'left' && each.formatLevel < gates.clusterServices)
   const prober = new Prober({ registry, board, ask, guard, nodeName, settings, clock, random, metrics })
   conditions.add(() => [...prober.conditions(), ...(current ? leaderConditions(current, board, view) : [])])
   metrics.gauge('cluster_services.instances', () => view.rows(instanceTable).size)
@@ -82,7 +76,7 @@ export function open(
   return {
     handlers: (core) => [
       ...sessionHandlers(view, viewOf(namespaces.root.state), core),
-      ...leaderHandlers({ registry, clock, log, nodeName, guard, leading, isStarting, hasOldServer }),
+      ...leaderHandlers({ registry, clock, log, nodeName, guard, leading, isStarting }),
       ...proberHandlers,
     ],
     agentHandlers: (core) => [

@@ -1,5 +1,4 @@
 /** Turns a registration into a log command, or rejects it with a reason. Pure. */
-import { gates } from '../../base/format-level.ts'
 import type { HeldCheck } from '../../agent/local/checks/held-check.ts'
 import { askedId, withOwnIds } from '../../agent/local/checks/own-check-ids.ts'
 import { serviceChecksMax } from '../../api/v1/agent-services.ts'
@@ -84,10 +83,7 @@ export function planRegistration(state: View, asked: RegistrationContext, rules:
   )
   const forgotten = [...renewed].filter((key) => state.rows(formerTable).get(key))
   return {
-    ...remembering(
-      state,
-      formers.filter((former) => !renewed.has(formerKey(former))),
-    ),
+    ...remembering(formers.filter((former) => !renewed.has(formerKey(former)))),
     ...(forgotten.length > 0 && { forgotten }),
     type: 'change-cluster-services',
     holders: [...new Set([serviceId, ...deleted])].map((id) => holderOf(state, id)),
@@ -107,25 +103,24 @@ function storedCaller(
   state: View,
   { host, caller, serviceId, service }: RegistrationContext,
 ): string | undefined {
-  if (state.formatLevel < gates.clusterServiceClaims) return undefined
   if (!service) return state.rows(instanceTable).get(serviceId)?.caller
   return caller === host ? undefined : caller
 }
 
-function remembering(state: View, formers: readonly Former[]): Pick<ChangeCommand, 'formers'> {
-  return state.formatLevel >= gates.clusterServiceClaims && formers.length > 0 ? { formers } : {}
+function remembering(formers: readonly Former[]): Pick<ChangeCommand, 'formers'> {
+  return formers.length > 0 ? { formers } : {}
 }
 
 /** Removes an instance although its application did not deregister it. */
 export function planEviction(state: View, serviceId: string): ChangeCommand {
-  return { ...planRemoval(state, serviceId), ...remembering(state, formerOwnerOf(state, serviceId)) }
+  return { ...planRemoval(state, serviceId), ...remembering(formerOwnerOf(state, serviceId)) }
 }
 
 /** Removes an instance with its checks, or only one check. */
 export function planRemoval(state: View, serviceId: string, checkId?: string): ChangeCommand {
   const removed = registeredChecksOf(state, serviceId).filter(({ id }) => id === (checkId ?? id))
   return {
-    ...remembering(state, formerSharersOf(state, removed)),
+    ...remembering(formerSharersOf(state, removed)),
     type: 'change-cluster-services',
     holders: [holderOf(state, serviceId)],
     deletedServices: checkId === undefined ? [serviceId] : [],

@@ -2,7 +2,7 @@
  * The cluster service tables and their log commands. The catalog holds the services and check results. These tables
  * add the node that each ID lives on, and the check definitions, which may contain secrets.
  */
-import { gates } from '../../base/format-level.ts'
+import { ruleLevels } from '../../state/rule-levels.ts'
 import { askedId } from '../../agent/local/checks/own-check-ids.ts'
 import { parseIp } from '../../base/net/ip.ts'
 import { maintenanceCheckId } from '../../base/rules/check-ids.ts'
@@ -64,7 +64,7 @@ export const subjectOf = ({ kind, id }: Pick<Former, 'kind' | 'id'>): string => 
 export const formerKey = (former: Pick<Former, 'kind' | 'id' | 'host'>): string =>
   `${former.host} ${subjectOf(former)}`
 
-export type View = Pick<StateView, 'rows' | 'formatLevel'> & {
+export type View = Pick<StateView, 'rows'> & {
   readonly catalog: Pick<StateView['catalog'], 'nodeRecord' | 'service' | 'check'>
 }
 
@@ -121,7 +121,6 @@ export interface Registration {
   /** Undefined if only checks are added. */
   readonly service: ServiceData | undefined
   readonly checks: readonly { readonly data: CheckData; readonly terms: string }[]
-  /** Only set from `gates.clusterServiceClaims` on. */
   readonly caller?: string
 }
 
@@ -132,7 +131,7 @@ export interface ChangeCommand {
   readonly deletedServices: readonly string[]
   readonly deletedChecks: readonly string[]
   readonly registration: Registration | undefined
-  /** Both fields require `gates.clusterServiceClaims`. `forgotten` holds the keys of former owners. */
+  /** `forgotten` holds the keys of former owners. */
   readonly formers?: readonly Former[]
   readonly forgotten?: readonly string[]
 }
@@ -173,7 +172,6 @@ declare module '../../state/commands/command.ts' {
 const change: CommandDeclaration<ChangeCommand> = {
   type: 'change-cluster-services',
   number: 76,
-  level: gates.clusterServices,
   meter: 'catalog.register',
   apply(command, state, index) {
     if (isSuperseded(state, command)) return { done: false }
@@ -195,7 +193,6 @@ const change: CommandDeclaration<ChangeCommand> = {
 const expire: CommandDeclaration<ExpireCommand> = {
   type: 'expire-cluster-service',
   number: 192,
-  level: gates.expiredClusterServices,
   apply(command, state, index) {
     if (versionOf(state, command.row.id) !== command.version) return { done: false }
     state.rows(expiredTable).put(command.row, index)
@@ -207,7 +204,6 @@ const expire: CommandDeclaration<ExpireCommand> = {
 const restore: CommandDeclaration<RestoreCommand> = {
   type: 'restore-cluster-service',
   number: 193,
-  level: gates.expiredClusterServices,
   meter: 'catalog.register',
   apply({ change: command, maintenance, modifyIndex }, state, index) {
     const [rows, { node, serviceId }] = [state.rows(expiredTable), command.registration]
@@ -230,7 +226,6 @@ const restore: CommandDeclaration<RestoreCommand> = {
 const tidy: CommandDeclaration<TidyCommand> = {
   type: 'tidy-cluster-services',
   number: 77,
-  level: gates.clusterServices,
   apply({ services, checks, nodes, forgotten = [] }, state, index) {
     const rows = state.rows(checkTable)
     for (const id of services) if (!instanceOf(state, id)) deleteService(state, id, index)
@@ -248,8 +243,6 @@ export const instanceTable: Table<InstanceRow, never, never> = table({
   key: ({ id }) => id,
   command: [change, tidy, expire, restore],
   snapshotKind: 76,
-  level: gates.clusterServices,
-  dispensable: { caller: gates.clusterServiceClaims },
   onNodeChange: makeWayForAgent,
   consul: 'none',
   lostAs: 'owners of cluster services',
@@ -267,7 +260,6 @@ export const checkTable: Table<CheckRow, never, 'service' | 'askedId'> = table({
   },
   command: [change, tidy],
   snapshotKind: 77,
-  level: gates.clusterServices,
   consul: 'none',
   lostAs: 'check definitions of cluster services',
   decodedAs: 'ClusterCheck',
@@ -280,7 +272,6 @@ export const formerTable: Table<FormerRow, never, 'subject'> = table({
   groups: { subject: subjectOf },
   command: [change, tidy],
   snapshotKind: 78,
-  level: gates.clusterServiceClaims,
   consul: 'none',
   isDerived: true,
   lostAs: 'former owners of cluster services',
@@ -374,7 +365,7 @@ function deleteIfEmpty({ catalog }: StateWriter, node: string, index: number): v
  */
 function makeWayForAgent(name: string, state: StateWriter, index: number): void {
   const [{ catalog }, rows] = [state, state.rows(instanceTable)]
-  if (state.formatLevel < gates.clusterServiceClaims || rows.size === 0) return
+  if (state.formatLevel < ruleLevels.clusterServiceClaims || rows.size === 0) return
   const address = name.toLowerCase().replaceAll('-', ':')
   const host = parseIp(address) && catalog.host(name)
   if (!host || (host.record.id === '' && !host.check('serfHealth'))) return

@@ -13,20 +13,20 @@ export interface Observation extends Pick<
 > {
   /** The instance did not leave cleanly, so its absence counts as a failure. */
   readonly isLost?: boolean
-  /** From `gates.departures`: the instance has left, and no operator had drained it. */
+  /** From `ruleLevels.departures`: the instance has left, and no operator had drained it. */
   readonly leftUndrained?: boolean
 }
 
 export interface EntryContext {
   readonly index: number
   readonly time: number
-  /** False below `gates.historyStates`, where nothing is starting, gone or flapping. */
+  /** False below `ruleLevels.historyStates`, where nothing is starting, gone or flapping. */
   readonly hasStates: boolean
-  /** True from `gates.outages`. */
+  /** True from `ruleLevels.outages`. */
   readonly hasOutages?: boolean
-  /** True from `gates.departures`. */
+  /** True from `ruleLevels.departures`. */
   readonly hasDepartures?: boolean
-  /** True from `gates.registeredLabels`. */
+  /** True from `ruleLevels.registeredLabels`. */
   readonly hasRegisteredLabels?: boolean
 }
 

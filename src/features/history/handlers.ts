@@ -224,10 +224,7 @@ function beganAt(state: StateReader): number | undefined {
 /** Rejects the request while there is no history, because an empty list would imply that nothing has happened. */
 function requireHistory(reply: ApiReply, state: StateReader): ApiReply {
   if (beganAt(state) !== undefined) return reply
-  const reason =
-    state.formatLevel < historyLimit.level
-      ? 'health history starts when all servers run release 0.4.0 or newer; upgrade them'
-      : 'the cluster keeps no health history; set limits.health_history_size above 0 on the servers'
+  const reason = 'the cluster keeps no health history; set limits.health_history_size above 0 on the servers'
   throw failure('api.not-found', { reason })
 }
 

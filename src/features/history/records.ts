@@ -60,7 +60,7 @@ export const entry = record({
   /** Why an instance has left. */
   cause: optional(field('Cause', orNil(cause))),
   exitCode: optional(field('ExitCode', count)),
-  /** Those of a lost instance, from `gates.departures`. */
+  /** Those of a lost instance, from `ruleLevels.departures`. */
   labels: optional(field('Labels', orNil(record(labelFields)))),
 })
 export type Entry = TypeOf<typeof entry>
@@ -136,7 +136,7 @@ export const limit = record({
   /** The ID of the newest entry when the history was last turned off, so that no ID is used twice. */
   lastId: field('LastID', count),
   ...stamps,
-  /** The timelines may need `gates.historyStates`. A cluster below that level skips the limit on restore, and so rebuilds them. */
+  /** Set from `ruleLevels.historyStates` on. It has no effect, but the state hash covers it. */
   hasStates: optional(internal(flag)),
 })
 export type Limit = TypeOf<typeof limit>

@@ -1,5 +1,4 @@
 /** Runs on the leader: writes a log entry when a timeline is due, because the state machine has no clock of its own. */
-import { gates } from '../../base/format-level.ts'
 import type { Registry } from '../../ports/registry.ts'
 import type { LeaderTask } from '../../server/leader/task-loop.ts'
 import { historyTimelines } from './tables.ts'
@@ -12,7 +11,6 @@ export function reviewWhenDue(
 ): LeaderTask {
   return {
     purpose: 'update service states',
-    level: gates.historyStates,
     async run() {
       const now = Math.floor(registry.nowMs() / 1_000)
       if (registry.state.store(historyTimelines).current().due(now).length > 0 && registry.isClockTrusted())

@@ -20,13 +20,12 @@ export const open = async (server: ServerPorts): Promise<FeatureOnServer> => ({
   whileLeader: (repeat) => stopAll([repeat(publishLimit(server)), repeat(reviewWhenDue(server.registry))]),
 })
 
-/** Writes the leader's limit to the log: after the election, when the format level permits it, and after a restore. */
+/** Writes the leader's limit to the log: after the election, and after a restore. */
 function publishLimit({ registry, config }: ServerPorts): LeaderTask {
   const configured = settingsOf(config, historySettings).bytesMax
   const stored = registry.state.table(historyLimit).get(limitKey)
   return {
     purpose: 'set the health history limit',
-    level: historyLimit.level,
     topics: [...stored.topics, namespacesTopic],
     async run() {
       const bytesMax = Math.ceil(configured * registry.state.historyShare)

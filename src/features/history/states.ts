@@ -63,7 +63,7 @@ export function stateSince(timeline: Timeline): number {
 }
 
 /**
- * When the service's outage began, for all readers. Undefined if there is none. Below `gates.outages`, an outage that has only starting
+ * When the service's outage began, for all readers. Undefined if there is none. Below `ruleLevels.outages`, an outage that has only starting
  * instances dates from its latest loss.
  */
 export const outageOf = (service: Timeline): number | undefined =>

@@ -1,5 +1,5 @@
 /** The replicated history. Once a limit is set, it is updated in the same log entry as the catalog. */
-import { gates } from '../../base/format-level.ts'
+import { ruleLevels } from '../../state/rule-levels.ts'
 import {
   customTable,
   table,
@@ -13,7 +13,7 @@ import type { OverrideRecord } from '../overrides/record.ts'
 import { isPresent, overrideTable } from '../overrides/table.ts'
 import { EntryLog } from './entry-log.ts'
 import { dismiss, record, type Recording } from './recorder.ts'
-import { entry, limit, stateKinds, timeline, type Entry, type Limit, type Timeline } from './records.ts'
+import { entry, limit, timeline, type Limit } from './records.ts'
 import { timelinesAfterRestore } from './restore.ts'
 import { review } from './review.ts'
 import { Timelines } from './timelines.ts'
@@ -49,12 +49,11 @@ export const limitKey = 'limit'
 /** Traffic changes may use this fraction of the limit, in addition to the entries. */
 const trafficShare = 1 / 4
 
-const common = { level: gates.history, consul: 'none', isHistory: true } as const
+const common = { consul: 'none', isHistory: true } as const
 
 const setLimit: CommandDeclaration<LimitHistoryCommand> = {
   type: 'limit-health-history',
   number: 86,
-  level: common.level,
   growth: () => 0,
   apply({ bytesMax }, state, index) {
     const [rows, log] = [state.rows(historyLimit), state.store(historyEntries)]
@@ -62,7 +61,12 @@ const setLimit: CommandDeclaration<LimitHistoryCommand> = {
     const beganAt = old?.bytesMax ? old.beganAt : (state.writtenAt ?? 0)
     const lastId = Math.max(log.lastId, old?.lastId ?? 0)
     rows.put(
-      { bytesMax, beganAt, lastId, ...(state.formatLevel >= gates.historyStates && { hasStates: true }) },
+      {
+        bytesMax,
+        beganAt,
+        lastId,
+        ...(state.formatLevel >= ruleLevels.historyStates && { hasStates: true }),
+      },
       index,
     )
     log.shrink(bytesMax, index)
@@ -75,7 +79,6 @@ const setLimit: CommandDeclaration<LimitHistoryCommand> = {
 const reviewHealth: CommandDeclaration<ReviewHealthCommand> = {
   type: 'review-health',
   number: 141,
-  level: gates.historyStates,
   growth: () => 0,
   apply(_, state, index) {
     const recording = recordingOf(state, index)
@@ -87,7 +90,6 @@ const reviewHealth: CommandDeclaration<ReviewHealthCommand> = {
 const dismissGone: CommandDeclaration<DismissCommand> = {
   type: 'dismiss-gone-services',
   number: 142,
-  level: gates.historyStates,
   growth: () => 0,
   apply({ names }, state, index) {
     const recording = recordingOf(state, index)
@@ -100,28 +102,12 @@ const dismissGone: CommandDeclaration<DismissCommand> = {
   },
 }
 
-const levelOfEntry = ({ kind, cause, from, to, status, statusBefore }: Entry): number =>
-  cause || stateKinds.some((each) => each === kind) || [from, to, status, statusBefore].includes('starting')
-    ? gates.historyStates
-    : common.level
-
-const levelOfTimeline = ({ status, checks, failures, loss, flappingInstance }: Timeline): number =>
-  failures ||
-  loss ||
-  flappingInstance ||
-  status === 'starting' ||
-  checks.some((each) => each.until ?? each.isSilent)
-    ? gates.historyStates
-    : common.level
-
 export const historyEntries = customTable({
   ...common,
   name: 'health change',
   record: entry,
   snapshotKind: 86,
   decodedAs: 'HealthChange',
-  levelOf: levelOfEntry,
-  dispensable: { labels: gates.departures },
   store: (report) => new EntryLog(report),
 })
 
@@ -131,11 +117,8 @@ export const historyTimelines = customTable({
   record: timeline,
   snapshotKind: 87,
   decodedAs: 'HealthTimeline',
-  levelOf: levelOfTimeline,
-  dispensable: { earlierLosses: gates.outages, isUnplanned: gates.departures },
   store: (report) => new Timelines(report),
   afterRestore: timelinesAfterRestore,
-  afterRestoreLevel: gates.historyStates,
 })
 
 export const historyLimit = table<Limit>({
@@ -145,7 +128,6 @@ export const historyLimit = table<Limit>({
   key: () => limitKey,
   snapshotKind: 88,
   decodedAs: 'HealthHistoryLimit',
-  levelOf: ({ hasStates }) => (hasStates ? gates.historyStates : common.level),
   command: [setLimit, reviewHealth, dismissGone],
   onNodeChange(node, state, index) {
     const recording = recordingOf(state, index)
@@ -159,7 +141,6 @@ export const historyLimit = table<Limit>({
 
 export const trafficChanges = customTable({
   ...common,
-  level: gates.trafficHistory,
   name: 'traffic change',
   record: trafficChange,
   snapshotKind: 150,
@@ -188,7 +169,7 @@ function recordTraffic(
   describe: (time: number) => readonly Description[],
 ): void {
   const bytesMax = state.rows(historyLimit).get(limitKey)?.bytesMax
-  if (!bytesMax || state.formatLevel < gates.trafficHistory) return
+  if (!bytesMax || state.formatLevel < ruleLevels.trafficHistory) return
   const origin = { index, time: state.writtenAt ?? 0, author: state.author }
   for (const each of describe(origin.time))
     state.store(trafficChanges).append(changeFrom(each, origin), bytesMax * trafficShare)
@@ -200,12 +181,12 @@ function recordingOf(state: StateWriter, index: number): Recording | undefined {
   if (!limit?.bytesMax) return undefined
   const [log, timelines] = [state.store(historyEntries), state.store(historyTimelines)]
   const { bytesMax, beganAt, lastId } = limit
-  const hasStates = state.formatLevel >= gates.historyStates
+  const hasStates = state.formatLevel >= ruleLevels.historyStates
   if (hasStates && !limit.hasStates)
     state.rows(historyLimit).put({ bytesMax, beganAt, lastId, hasStates }, index)
-  const [hasOutages, time] = [state.formatLevel >= gates.outages, state.writtenAt ?? beganAt]
-  const hasDepartures = state.formatLevel >= gates.departures
-  const hasRegisteredLabels = state.formatLevel >= gates.registeredLabels
+  const [hasOutages, time] = [state.formatLevel >= ruleLevels.outages, state.writtenAt ?? beganAt]
+  const hasDepartures = state.formatLevel >= ruleLevels.departures
+  const hasRegisteredLabels = state.formatLevel >= ruleLevels.registeredLabels
   return {
     catalog: state.catalog,
     timelines,

@@ -10,7 +10,7 @@ export type AnnouncedHealth = 'gone' | 'down' | 'flapping' | 'up'
 export function announcedBy(row: Failure | undefined): AnnouncedHealth {
   if (!row) return 'up'
   if (isWhole(row, 'flapping')) return 'flapping'
-  // Below format level 5, rows have no health.
+  // Rows that were stored below format level 5 have no health.
   if (!row.facts) return row.status === 'critical' ? 'down' : 'up'
   const { healthy, state } = row.facts
   if (healthy > 0 || (row.status === 'warning' && state !== 'down')) return 'up'

@@ -1,5 +1,4 @@
 /** The rows for the conditions that agents report to the leader: one for each code, namespace and peer, however many nodes have it. */
-import { gates } from '../../base/format-level.ts'
 import type { Authorizer } from '../../ports/access.ts'
 import type { ConditionGroup } from '../../ports/conditions.ts'
 import { healthOfNode, isCritical, noCheck, noLabels, recordOf } from './evidence.ts'
@@ -33,8 +32,7 @@ interface PlacedGroup extends ConditionGroup {
 
 /**
  * PagerDuty pages nobody for an alert that is open, so with one for each code, a full dev would mute a full prod.
- * What the parts of a report do not cover stays without a namespace: `default`, all of an agent of 0.9.0, and
- * whatever did not fit.
+ * What the parts of a report do not cover stays without a namespace: `default`, and whatever did not fit.
  */
 function byNamespace(group: ConditionGroup): readonly PlacedGroup[] {
   const reports = group.nodes.flatMap((report): ConditionGroup['nodes'] => {
@@ -54,13 +52,12 @@ const nowhere = { node: '', serviceId: '', serviceName: '', service: '' }
 export function conditionRows(
   groups: readonly ConditionGroup[],
   viewer: Authorizer | undefined,
-  formatLevel: number,
 ): readonly ConditionRow[] {
   const { true: ofPeers = [], false: others = [] } = Object.groupBy(
     groups,
     (each) => `${concernsPeers(each)}`,
   )
-  return [...nodeRows(others, viewer, formatLevel), ...ofPeers.flatMap((group) => peerRows(group, viewer))]
+  return [...nodeRows(others, viewer), ...ofPeers.flatMap((group) => peerRows(group, viewer))]
 }
 
 /**
@@ -92,12 +89,8 @@ function peerRows(group: ConditionGroup, viewer: Authorizer | undefined): readon
 function nodeRows(
   groups: readonly ConditionGroup[],
   viewer: Authorizer | undefined,
-  formatLevel: number,
 ): readonly ConditionRow[] {
-  // A leader of 0.9.0 would close the rows of namespaces, so each election during an upgrade would page again.
-  const placed: readonly PlacedGroup[] =
-    formatLevel >= gates.namespaceAlerts ? groups.flatMap(byNamespace) : groups
-  return placed.flatMap(({ code, severity, namespace, nodes: all }) => {
+  return groups.flatMap(byNamespace).flatMap(({ code, severity, namespace, nodes: all }) => {
     const visible = all.filter(
       ({ node, isServer }) => isServer || !viewer || viewer.allows('node', 'read', node),
     )

@@ -31,7 +31,7 @@ export interface Sight extends Pick<SelectionContext, 'root' | 'viewer' | 'nowMs
 }
 
 interface Context extends Sight, Omit<SelectionContext, 'state' | 'filter' | 'outages'> {
-  readonly outages: readonly Announced[] | undefined
+  readonly outages: readonly Announced[]
 }
 
 /** By namespace. */
@@ -101,7 +101,6 @@ export class Coverage {
       returns: [...parts].flatMap(([name, { returns }]) =>
         returns.map(({ row, since }) => ({ row: placed(name, row), since })),
       ),
-      sharesAlerts: context.outages !== undefined,
       isTimedByMatch: this.#filter.readsHealth,
       isSilenced,
       refreshed: (row) => refreshedIn(context, row),
@@ -115,7 +114,7 @@ export class Coverage {
     hosts: HostNamespaces,
   ): Steps<ReadonlyMap<string, Selected>> {
     const rows = Map.groupBy(context.announced, selectedIn)
-    const outages = Map.groupBy(context.outages ?? [], namespaceOf)
+    const outages = Map.groupBy(context.outages, namespaceOf)
     const parts = new Map<string, Selected>()
     for (const [name, state] of context.states) {
       const [timelines, isCovered] = [unhealthy.get(name), this.covers(name)]
@@ -129,7 +128,7 @@ export class Coverage {
         state,
         announced,
         viewer: viewerIn(context.viewer, name),
-        outages: context.outages && new Set(outages.get(name)?.map(withoutNamespace).map(ownerKey)),
+        outages: new Set(outages.get(name)?.map(withoutNamespace).map(ownerKey)),
         conditions: name === defaultNamespace ? context.conditions : undefined,
         filter: {
           ...this.#filter,

@@ -1,5 +1,4 @@
 /** Every agent's host fails in `default`, so only its instances tell a dev laptop from a host of prod. Pure. */
-import { gates } from '../../base/format-level.ts'
 import { defaultNamespace } from '../../base/rules/namespace.ts'
 import { authorizerIn } from '../../ports/access.ts'
 import { isExternalNode } from '../../state/catalog/agent-nodes.ts'
@@ -40,7 +39,7 @@ export class HostNamespaces {
 
   /** Labels identify an alert in Alertmanager, so an open row keeps its namespaces, or their absence. */
   labelled(row: Failure): Failure {
-    if (this.#at.root.formatLevel < gates.namespaceAlerts || !this.#isHost(row)) return row
+    if (!this.#isHost(row)) return row
     const known = this.#openRow(row)
     const hostNamespaces = known ? known.hostNamespaces : this.#current(row.node)
     return hostNamespaces?.some((name) => name !== defaultNamespace) ? { ...row, hostNamespaces } : row

@@ -63,7 +63,7 @@ function writesOf(
   ]
 }
 
-/** Records the outages and alerts of rows from below `gates.announcedOutages`. Either of an outage's two keys may be open, so both are kept. */
+/** Records the outages and alerts of rows that were stored below format level 6. Either of an outage's two keys may be open, so both are kept. */
 export function migrationOf(announced: readonly Announced[]): readonly EditNotificationsCommand[] {
   const old = announced.filter(({ alert }) => alert === undefined)
   const outages = [...Map.groupBy(old, outageKey).values()].flatMap((rows) => {

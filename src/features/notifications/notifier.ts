@@ -1,6 +1,5 @@
 /** Runs the watches while this server leads. */
 import { isDeepStrictEqual } from 'node:util'
-import { gates } from '../../base/format-level.ts'
 import { Cancellation } from '../../base/cancellation.ts'
 import type { Condition } from '../../base/condition.ts'
 import { runSteps } from '../../base/steps.ts'
@@ -41,7 +40,7 @@ export interface Trial extends Pick<WatchStatus, 'Name' | 'Receiver'> {
 }
 
 const passMs = 1_000
-/** A new cluster needs a moment to raise its format level and start its history. */
+/** A new cluster needs a moment to start its history. */
 const startMs = 10_000
 /** How long a skipped message remains a condition. */
 const skippedMs = 3_600_000
@@ -178,8 +177,6 @@ export class Notifier {
   /** The reason why no watch can see failures, if there is one. */
   #blocker(): string | undefined {
     const { state } = this.#parts.registry
-    if (state.formatLevel < gates.notifications)
-      return 'notifications begin when all servers run release 0.4.0 or newer; upgrade them'
     if (state.table(historyLimit).rows().get(limitKey)?.bytesMax) return undefined
     return 'the cluster keeps no health history; set limits.health_history_size above 0 on the servers'
   }

@@ -47,8 +47,6 @@ export interface PlanInput {
   readonly announced: readonly Failure[]
   /** Whether `for` counts from when the filter started to match a check, rather than from when the check started to fail. */
   readonly isTimedByMatch: boolean
-  /** False below `gates.announcedOutages`, where each subject needs an alert of its own. */
-  readonly sharesAlerts: boolean
   /** Undefined while the failure must stay announced. */
   endingOf(failure: Failure): Ending | undefined
   refreshed(failure: Failure): Failure
@@ -123,7 +121,7 @@ export class Planner {
       return byOrigin
         .map((own) => dueGroups(own, situation.nowMs, Math.min(holdMs, groupWaitMsMax)))
         .flatMap((groups) => (groups.length > groupsMax ? [groups.flat()] : groups))
-        .flatMap((changes) => (isStateful(format) ? bySubject(changes, event, situation) : [changes]))
+        .flatMap((changes) => (isStateful(format) ? bySubject(changes, event) : [changes]))
         .map((changes) => ({ event, changes }))
     }
     return [
@@ -244,13 +242,9 @@ function dueGroups(candidates: readonly Candidate[], nowMs: number, waitMs: numb
 }
 
 /** A few services or nodes get an alert each. Many, as in a lost zone, share one, and so do services that are gone together. */
-function bySubject(
-  changes: Change[],
-  event: Draft['event'],
-  { sharesAlerts }: PlanInput,
-): readonly Change[][] {
+function bySubject(changes: Change[], event: Draft['event']): readonly Change[][] {
   const groups = [...Map.groupBy(changes, subjectKey).values()]
-  return sharesAlerts && (groups.length > causesMax || event === 'gone') ? [changes] : groups
+  return groups.length > causesMax || event === 'gone' ? [changes] : groups
 }
 
 /** Splits changes into as many messages as they need. */

@@ -73,15 +73,15 @@ const failureFields = {
   since: field('Since', count),
   output: field('Output', text),
   facts: optional(field('Facts', orNil(facts))),
-  /** The key of the alert that covers it, from `gates.announcedOutages`. See alerts.ts. */
+  /** The key of the alert that covers it, unless the row was stored below format level 6. See alerts.ts. */
   alert: optional(field('Alert', text)),
-  /** The start of the last outage that the row reported while it was already open, from `gates.outageLabels`. See relapses.ts. */
+  /** The start of the last outage that the row reported while it was already open. See relapses.ts. */
   outage: optional(field('Outage', count)),
   /** Absent in `default`. */
   namespace: optional(field('Namespace', text)),
   /** Only outside `default`: the check is that of an agent's host, and so fails in all of its namespaces. */
   isOfHost: optional(field('OfHost', flag)),
-  /** From `gates.namespaceAlerts`, in the row of a host itself: where it had instances, unless that is only `default`. */
+  /** In the row of a host itself: where it had instances, unless that is only `default`. */
   hostNamespaces: optional(field('HostNamespaces', texts)),
 }
 const failure = record(failureFields)
@@ -113,7 +113,7 @@ export const queued = record({
   time: field('Time', count),
   changes: field('Changes', list(change)),
   ...stamps,
-  /** From `gates.announcedOutages`: the alert that pages for new outages, or else empty, and the alerts that have ended. */
+  /** The alert that pages for new outages, or else empty, and the alerts that have ended. Not stored below format level 6. */
   alerts: optional(
     field('Alerts', orNil(record({ page: field('Page', text), resolves: field('Resolves', texts) }))),
   ),

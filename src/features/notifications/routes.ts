@@ -34,7 +34,6 @@ export const notificationRoutes: readonly FeatureRoute<NotificationApi, Registry
     {
       permission: 'by-record',
       namespaces: 'each',
-      wasAfterLoss: true,
       exposes: ['/v1/agent/maintenance', '/v1/agent/service/maintenance/'],
     },
     stamped(

@@ -16,7 +16,6 @@ import { changeOf, failureKey, noticeOf, outageKey, type Failure, type Message }
 import { Sender, type SenderParts } from './sender.ts'
 import type { HealthWatch } from './settings.ts'
 import { blindSpots, seesAnyNode } from './visibility.ts'
-import { gates } from '../../base/format-level.ts'
 import { unheld, withAlerts } from './alerts.ts'
 import { EndedOutages } from './ended-outages.ts'
 import { migrationOf } from './ledger.ts'
@@ -86,9 +85,8 @@ export class RunningWatch {
     this.#notifyBlockedAtMs = this.sender.notice = undefined
     this.#viewer = rights.viewer
     this.#checkVisibility(rights.viewer)
-    const hasOutages = this.#parts.registry.state.formatLevel >= gates.announcedOutages
-    if (hasOutages) await this.#reviewOutages()
-    this.blocker = await this.#queue(await runSteps(this.#plan(unhealthy, hasOutages), 0), hasOutages)
+    await this.#reviewOutages()
+    this.blocker = await this.#queue(await runSteps(this.#plan(unhealthy), 0))
   }
 
   get #isActive(): boolean {
@@ -168,14 +166,14 @@ export class RunningWatch {
     return this.watch.hasConditions && seesConditions(this.#viewer) ? reportedConditions : undefined
   }
 
-  *#plan(unhealthy: Unhealthy, hasOutages: boolean): Steps<readonly Draft[]> {
+  *#plan(unhealthy: Unhealthy): Steps<readonly Draft[]> {
     const { ledger, clock } = this.#parts
     if (this.sender.error) this.#failedAtMs = clock.nowMs()
     const announced = ledger.announced.where('watch', this.watch.name)
     const context = {
       ...this.#sight,
       announced,
-      outages: hasOutages ? ledger.outages.where('watch', this.watch.name) : undefined,
+      outages: ledger.outages.where('watch', this.watch.name),
       forMs: this.watch.forMs,
       hasFailedLately: clock.nowMs() < this.#failedAtMs + reportLagMs,
       ranForMs: clock.nowMs() - this.#startedMs,
@@ -191,7 +189,7 @@ export class RunningWatch {
     const sight = this.#sight
     const forgets = formats[this.watch.format].repeatMs > 0
     // A condition's row stays open while the condition moves or spreads to other nodes.
-    const conditions = conditionRows(this.#conditions?.groups() ?? [], this.#viewer, sight.root.formatLevel)
+    const conditions = conditionRows(this.#conditions?.groups() ?? [], this.#viewer)
     const current = new Map(conditions.map(({ row }) => [failureKey(row), row]))
     return ledger.announced
       .where('watch', this.watch.name)
@@ -201,7 +199,7 @@ export class RunningWatch {
   }
 
   /** Resolves with the limit that holds messages back, if any. Later passes find their changes again. */
-  async #queue(drafts: readonly Draft[], hasOutages: boolean): Promise<string | undefined> {
+  async #queue(drafts: readonly Draft[]): Promise<string | undefined> {
     const { registry, ledger } = this.#parts
     let blocker: string | undefined
     let groupId = ''
@@ -220,13 +218,9 @@ export class RunningWatch {
       }
       for (const part of splitByBacklog(changes, ledger.queue.where('watch', this.watch.name))) {
         if (!this.#isActive) break
-        const plain = this.#messageOf({ event, changes: part })
-        const message = registry.state.formatLevel >= gates.outageLabels ? withRelapses(plain, ledger) : plain
+        const message = withRelapses(this.#messageOf({ event, changes: part }), ledger)
         groupId ||= message.id
-        await registry.write({
-          type: 'queue-notification',
-          ...(hasOutages ? withAlerts(message, ledger, groupId) : { message }),
-        })
+        await registry.write({ type: 'queue-notification', ...withAlerts(message, ledger, groupId) })
       }
       capacity = this.#capacity()
     }

@@ -1,6 +1,5 @@
 /** Finds what one watch has to announce at one moment: failing checks, and what is wrong with whole services and nodes. */
 import { counted } from '../../base/counted.ts'
-import { gates } from '../../base/format-level.ts'
 import { seesNode, seesService } from '../../api/reading/visibility.ts'
 import type { Steps } from '../../base/steps.ts'
 import type { Authorizer } from '../../ports/access.ts'
@@ -45,8 +44,8 @@ export interface SelectionContext {
   /** Undefined if ACLs are disabled. */
   readonly viewer: Authorizer | undefined
   readonly announced: readonly Announced[]
-  /** The `ownerKey` of each service with an announced outage. Undefined below `gates.announcedOutages`. */
-  readonly outages: ReadonlySet<string> | undefined
+  /** The `ownerKey` of each service with an announced outage. */
+  readonly outages: ReadonlySet<string>
   readonly forMs: number
   /** The watch's receiver would only learn of its own outage once that is over. */
   readonly hasFailedLately: boolean
@@ -68,8 +67,7 @@ export function refreshed(
   { state, viewer }: Pick<SelectionContext, 'state' | 'viewer'>,
   failure: Failure,
 ): Failure {
-  if (state.formatLevel < gates.notificationFacts || isCondition(failure) || !isVisible(viewer, failure))
-    return failure
+  if (isCondition(failure) || !isVisible(viewer, failure)) return failure
   const facts = failure.facts ?? { service: failure.serviceName, notes: '', ...noLabels }
   return { ...failure, facts: { ...facts, ...healthOf(state, failure.serviceName) } }
 }
@@ -88,7 +86,6 @@ const shutdownSecondsMax = 45
 
 /** Whether the SDK drains an instance on a node that no operator has drained. */
 function isShuttingDown(state: StateReader, service: string): boolean {
-  if (state.formatLevel < gates.departures) return false
   const instances = state.instances(service).run().value
   return instances.some(
     ({ checks }) => checks.some(isShutdownMark) && checks.every(({ id }) => id !== nodeMaintenanceId),
@@ -118,10 +115,10 @@ export class Selection {
   }
 
   *situation(unhealthy: UnhealthyTimelines): Steps<Selected> {
-    const { state, announced } = this.#at
+    const { announced } = this.#at
     for (const each of announced) yield this.#index(each)
     for (const each of unhealthy.members) yield this.#selectChecks(each)
-    if (state.formatLevel >= gates.notificationFacts) yield* this.#selectWholes(unhealthy)
+    yield* this.#selectWholes(unhealthy)
     return {
       failing: this.#failing,
       fallbacks: this.#fallbacks,
@@ -177,7 +174,6 @@ export class Selection {
     if (known?.status === evidence.status || (known?.status === 'critical' && isHeld(state, known)))
       return known
     const { facts, ...bare } = recordOf(evidence)
-    if (state.formatLevel < gates.notificationFacts) return bare
     return known
       ? refreshed(this.#at, { ...bare, ...(known.facts && { facts: known.facts }) })
       : { ...bare, facts }
@@ -215,7 +211,7 @@ export class Selection {
     const open = this.#criticalOf(service)
     const has = (kind: WholeKind): boolean => open.some((row) => isWhole(row, kind))
     const announcedHealth = alarmOf(this.#open.get(ownerKey(service)) ?? [])
-    const isAnnounced = isOutage(announcedHealth) && (this.#at.outages?.has(ownerKey(service)) ?? true)
+    const isAnnounced = isOutage(announcedHealth) && this.#at.outages.has(ownerKey(service))
     const { flappingSince, flappingInstance } = service
     const outage = outageOf(service)
     const offer = (kind: WholeKind, since: number, all: readonly Evidence[]): boolean => {
@@ -258,11 +254,9 @@ export class Selection {
     const { state, filter, nowMs, forMs } = this.#at
     const service = timelineOf(state, losses.name)
     if (!sample || !service || !isHealthy(service)) return
-    const hasLabels = state.formatLevel >= gates.departures
     const open = this.#criticalOf(service)
     // Flapping covers the losses only for a watch that reports it. A restart loop in staging must not hide a crash in production.
-    const reportsFlapping = (): boolean =>
-      !hasLabels || open.length > 0 || this.#offered.has(ownerKey(service))
+    const reportsFlapping = (): boolean => open.length > 0 || this.#offered.has(ownerKey(service))
     if (isFlapping(service) && reportsFlapping()) return
     const keeps = (kind: WholeKind): boolean => {
       const known = open.find((row) => isWhole(row, kind))
@@ -292,9 +286,9 @@ export class Selection {
       remaining: () => instancesAsOf(state, losses.name, lastId),
     })
       .map(({ loss, since }) => ({ ...departureEvidence(state, sample, loss), state: 'degraded', since }))
-      .filter((each) => !hasLabels || this.#selects(each))
+      .filter((each) => this.#selects(each))
     if (lost.length === 0 || keeps('lost') || (loop && reportsFlapping()) || filter.countsHealthy) return
-    const first = lost.find((each) => !hasLabels || !isUnderSilence(this.#at, each))
+    const first = lost.find((each) => !isUnderSilence(this.#at, each))
     const more = lost.length > 1 ? `; ${lost.length - 1} more are lost` : ''
     if (first) offer('lost', first.since, { ...first, output: first.output + more })
   }
@@ -310,7 +304,7 @@ export class Selection {
   }
 
   /**
-   * An upgrade moves a condition from the row of its code to that of its namespace, and an overflowing report
+   * A report that overflows moves a condition from the row of its namespace to that of its code, and a later one
    * moves it back. If the old alert closed before the new one opened, the problem would look solved.
    */
   #awaitsSuccessor({ checkId, namespace }: Failure): boolean {
@@ -321,7 +315,7 @@ export class Selection {
 
   #selectConditions(): void {
     const { state, conditions, viewer, nowMs, hasFailedLately } = this.#at
-    for (const { row, group } of conditionRows(conditions?.groups() ?? [], viewer, state.formatLevel)) {
+    for (const { row, group } of conditionRows(conditions?.groups() ?? [], viewer)) {
       const known = this.#announced.get(failureKey(row))
       if (!known && hasFailedLately && row.checkId === `${conditionPrefix}notifications-failing`) continue
       // A silence for the server that happens to lead says nothing about a peer.

@@ -1,4 +1,4 @@
-/** Below `gates.announcedOutages`, no keys are stored: each service or node has one alert per severity. Pure. */
+/** Rows and messages that were stored below format level 6 have no keys: each service or node had one alert per severity. Pure. */
 import { alarmOf, announcedBy, isOutage } from './announced.ts'
 import { ownerKey, serviceOf, subjectKey, triggersOf } from './records.ts'
 import type { Announced, Change, Failure, Queued } from './records.ts'

@@ -1,5 +1,4 @@
 /** What each watch has announced, and what it must still deliver. Pure. */
-import { gates } from '../../base/format-level.ts'
 import {
   table,
   type CommandDeclaration,
@@ -7,16 +6,7 @@ import {
   type Table,
   type Unstamped,
 } from '../../state/schema/table.ts'
-import {
-  announced,
-  announcedKey,
-  failureOf,
-  messageKey,
-  outageKey,
-  ownerKey,
-  queued,
-  wholeChecks,
-} from './records.ts'
+import { announced, announcedKey, failureOf, messageKey, outageKey, ownerKey, queued } from './records.ts'
 import type { Announced, Message, Queued } from './records.ts'
 import { silenceTable } from './silences/table.ts'
 
@@ -24,7 +14,7 @@ import { silenceTable } from './silences/table.ts'
 export interface QueueNotificationCommand {
   readonly type: 'queue-notification'
   readonly message: Message
-  /** The outages that it announces. Needs `gates.announcedOutages`. */
+  /** The outages that it announces. */
   readonly outages?: readonly Unstamped<Announced>[]
 }
 
@@ -35,7 +25,6 @@ export interface EditNotificationsCommand {
   readonly forget?: readonly string[]
   readonly queue?: readonly Message[]
   readonly announce?: readonly Unstamped<Announced>[]
-  /** These two need `gates.announcedOutages`. */
   readonly endOutages?: readonly string[]
   readonly outages?: readonly Unstamped<Announced>[]
 }
@@ -52,7 +41,6 @@ const growth = (): number => 0
 const queueNotification: CommandDeclaration<QueueNotificationCommand> = {
   type: 'queue-notification',
   number: 90,
-  level: gates.notifications,
   growth,
   apply({ message, outages = [] }, state, index) {
     const rows = state.rows(announcedTable)
@@ -92,7 +80,6 @@ function noteHealth({ watch, changes }: Message, state: StateWriter, index: numb
 const editNotifications: CommandDeclaration<EditNotificationsCommand> = {
   type: 'edit-notifications',
   number: 91,
-  level: gates.notifications,
   growth,
   apply(
     { dequeue = [], forget = [], queue = [], announce = [], endOutages = [], outages = [] },
@@ -112,7 +99,6 @@ const editNotifications: CommandDeclaration<EditNotificationsCommand> = {
 const common = {
   command: [queueNotification, editNotifications],
   groups: { watch: ({ watch }: { readonly watch: string }) => watch },
-  level: gates.notifications,
   consul: 'none',
   lostAs: 'records of notifications',
   isHistory: true,
@@ -124,11 +110,6 @@ export const announcedTable: Table<Announced, never, 'watch'> = table<Announced,
   record: announced,
   key: announcedKey,
   snapshotKind: 90,
-  levelOf: ({ namespace, node, checkId }) => {
-    if (namespace) return gates.namespaces
-    return node === '' || checkId === wholeChecks.flapping.id ? gates.notificationFacts : gates.notifications
-  },
-  dispensable: { facts: gates.notificationFacts, alert: gates.announcedOutages, outage: gates.outageLabels },
   decodedAs: 'AnnouncedFailure',
 })
 
@@ -138,24 +119,15 @@ export const queueTable: Table<Queued, never, 'watch'> = table<Queued, never, 'w
   record: queued,
   key: messageKey,
   snapshotKind: 91,
-  levelOf({ changes, alerts }) {
-    if (changes.some(({ namespace }) => namespace)) return gates.namespaces
-    if (changes.some(({ outage }) => outage)) return gates.outageLabels
-    if (alerts) return gates.announcedOutages
-    return changes.some(({ facts }) => facts) ? gates.notificationFacts : gates.notifications
-  },
   decodedAs: 'QueuedNotification',
 })
 
 export const outageTable: Table<Announced, never, 'watch'> = table<Announced, never, 'watch'>({
   ...common,
   name: 'announced outage',
-  level: gates.announcedOutages,
   record: announced,
   key: outageKey,
   snapshotKind: 93,
-  levelOf: ({ namespace }) => (namespace ? gates.namespaces : gates.announcedOutages),
-  dispensable: { outage: gates.outageLabels },
   decodedAs: 'AnnouncedOutage',
 })
 

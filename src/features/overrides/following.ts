@@ -1,5 +1,5 @@
 /** Moves overrides along with their node or instance when the node name changes. Runs inside log entries. Pure. */
-import { gates } from '../../base/format-level.ts'
+import { ruleLevels } from '../../state/rule-levels.ts'
 import type { Rows } from '../../state/schema/rows.ts'
 import type { RecordChange, StateWriter } from '../../state/schema/table.ts'
 import { foldCase } from '../../state/topics.ts'
@@ -15,7 +15,9 @@ export function nodeIdOf(
   }: Pick<StateWriter, 'formatLevel'> & { readonly catalog: Pick<StateWriter['catalog'], 'nodeRecord'> },
   node: string,
 ): string | undefined {
-  return (formatLevel >= gates.overrideNodeIds && catalog.nodeRecord(node)?.id.toLowerCase()) || undefined
+  return (
+    (formatLevel >= ruleLevels.overrideNodeIds && catalog.nodeRecord(node)?.id.toLowerCase()) || undefined
+  )
 }
 
 /** An agent that leaves and returns under a new name has only its ID in common with the old node. */
@@ -37,7 +39,11 @@ export function followInstance(
   { before, after, index }: RecordChange<{ readonly id: string; readonly node: string }>,
   { formatLevel }: StateWriter,
 ): void {
-  if (formatLevel < gates.overrideNodeIds || !before || after?.node !== `${foldCase(before.node)}-services`)
+  if (
+    formatLevel < ruleLevels.overrideNodeIds ||
+    !before ||
+    after?.node !== `${foldCase(before.node)}-services`
+  )
     return
   for (const { nodeId: _, ...record } of rows.where('node', foldCase(before.node))) {
     if (record.serviceId === before.id) rows.delete(keyOf(record), index)

@@ -2,7 +2,7 @@
  * A drain of an agent's node in `default` covers its whole host. Each other namespace that has the node keeps
  * a copy, as a field of its own that no request can change. Runs inside log entries. Pure.
  */
-import { gates } from '../../base/format-level.ts'
+import { ruleLevels } from '../../state/rule-levels.ts'
 import { isOfAgent } from '../../base/rules/agent-node.ts'
 import { isExternalNode } from '../../state/catalog/agent-nodes.ts'
 import { serfHealth } from '../../state/catalog/serf-health.ts'
@@ -30,7 +30,7 @@ export function copyHostDrain(
 ): void {
   if (root.rows.size + rows.size === 0) return
   const target = { node: catalog.nodeRecord(node)?.name ?? node, serviceId: '', serviceName: '' }
-  const isUnrelated = formatLevel >= gates.agentNodes && isExternalNode(catalog, node, root.catalog)
+  const isUnrelated = formatLevel >= ruleLevels.agentNodes && isExternalNode(catalog, node, root.catalog)
   const drain = isUnrelated ? undefined : drainOf(node, root, catalog)
   const before: OverrideData = rows.get(keyOf(target)) ?? { ...target, origins: {} }
   const { hostMaintenance, hostIndex: _, ...own } = before

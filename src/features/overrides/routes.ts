@@ -15,7 +15,6 @@ export const overrideRoutes: readonly FeatureRoute<typeof handlers, RegistryCont
     }),
     ...sharing(
       {
-        wasAfterLoss: true,
         // A client agent's cache then waits for the write.
         isDiscovery: true,
         exposes: ['/v1/catalog/register', '/v1/agent/maintenance', '/v1/agent/service/maintenance/'],

@@ -1,5 +1,4 @@
 /** The table of overrides and its log command. Pure. */
-import { gates } from '../../base/format-level.ts'
 import type { OverlayTarget } from '../../state/catalog/overlay.ts'
 import type { CatalogLookup } from '../../state/reader.ts'
 import { table, type CommandDeclaration, type StateView, type Table } from '../../state/schema/table.ts'
@@ -55,7 +54,6 @@ export function inPortions(changes: readonly OverrideChange[]): readonly ChangeO
 const command: CommandDeclaration<ChangeOverridesCommand> = {
   type: 'change-overrides',
   number: 73,
-  level: gates.overrides,
   meter: 'override.apply',
   apply({ changes, countMax }, state, index) {
     const rows = state.rows(overrideTable)
@@ -94,10 +92,8 @@ export const overrideTable: Table<OverrideRecord, never, 'node' | 'service' | 'n
   },
   command: [command],
   snapshotKind: 73,
-  level: gates.overrides,
   consul: 'none',
   decodedAs: 'Override',
-  dispensable: { nodeId: gates.overrideNodeIds },
   overlay: overlayOf,
   onNodeChange: (node, state, index) => followNode(state.rows(overrideTable), node, state, index),
   ofHosts: {

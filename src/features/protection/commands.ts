@@ -1,5 +1,4 @@
 /** What the leader writes to the log. Each command checks that its reason still holds. */
-import { gates } from '../../base/format-level.ts'
 import type { CommandDeclaration } from '../../state/schema/table.ts'
 import { forget, remove, setPhase, type Entry } from './counts.ts'
 import * as level4 from './level-4.ts'
@@ -14,6 +13,7 @@ import {
 } from './records.ts'
 import { changeRecentHealth, setPolicy } from './rules.ts'
 
+/** Only logs from below format level 5 contain it. */
 export interface SetProtectionCommand {
   readonly type: 'set-protection'
   readonly service: string
@@ -63,7 +63,6 @@ declare module '../../state/commands/command.ts' {
 export const setProtection: CommandDeclaration<SetProtectionCommand> = {
   type: 'set-protection',
   number: 70,
-  level: gates.protection,
   apply({ service, policy }, state, index) {
     if (policy && state.rows(protections).get(service)?.tally) setPolicy(service, policy, { state, index })
     else level4.setPolicy(service, policy, { state, index })
@@ -76,7 +75,6 @@ export const setProtection: CommandDeclaration<SetProtectionCommand> = {
 export const protectService: CommandDeclaration<ProtectServiceCommand> = {
   type: 'protect-service',
   number: 72,
-  level: gates.protectionRules,
   apply({ service, policy }, state, index) {
     const known = state.rows(protections).get(service)
     if (policy) setPolicy(service, policy, { state, index })
@@ -89,7 +87,6 @@ export const protectService: CommandDeclaration<ProtectServiceCommand> = {
 export const ageInstances: CommandDeclaration<AgeInstancesCommand> = {
   type: 'age-instances',
   number: 130,
-  level: gates.protectionRules,
   apply({ service, field, upTo }, state, index) {
     const protection = state.rows(protections).get(service)
     if (!protection) return { done: false }
@@ -105,7 +102,6 @@ export const ageInstances: CommandDeclaration<AgeInstancesCommand> = {
 export const advanceProtection: CommandDeclaration<AdvanceProtectionCommand> = {
   type: 'advance-protection',
   number: 71,
-  level: gates.protection,
   apply({ service, step }, state, index) {
     const protection = state.rows(protections).get(service)
     if (!protection || !isAllowed(step, protection)) return { done: false }

@@ -1,5 +1,4 @@
 /** Runs on the leader: keeps the replicated policies in sync with the services' metadata. */
-import { gates } from '../../base/format-level.ts'
 import type { Logger } from '../../base/logger.ts'
 import { forEachInSteps, runSteps } from '../../base/steps.ts'
 import type { Registry } from '../../ports/registry.ts'
@@ -10,8 +9,6 @@ import { isProtecting, protections } from './records.ts'
 
 export type LeaderRegistry = Pick<Registry, 'state' | 'write' | 'nowMs' | 'isClockTrusted'>
 
-const upgradeProblem = 'protection begins when all servers run release 0.4.0 or newer; upgrade them'
-
 export class PolicySync {
   readonly #registry: LeaderRegistry
   readonly #log: Logger
@@ -19,7 +16,7 @@ export class PolicySync {
   readonly #problems = new Map<string, string>()
   /** The services to re-evaluate. They stay here until a write has succeeded. */
   readonly #pending = new Set<string>()
-  #seen: { readonly applied: number; readonly restores: number; readonly formatLevel: number } | undefined
+  #seen: { readonly applied: number; readonly restores: number } | undefined
 
   constructor(registry: LeaderRegistry, log: Logger) {
     this.#registry = registry
@@ -33,11 +30,10 @@ export class PolicySync {
   /** Finds the services that may need another policy, and returns them. */
   async findPending(): Promise<readonly string[]> {
     const { state } = this.#registry
-    const { applied, restores, formatLevel } = state
+    const { applied, restores } = state
     const seen = this.#seen
-    this.#seen = { applied, restores, formatLevel }
-    const isContinuous = seen?.restores === restores && seen.formatLevel === formatLevel
-    const marks = isContinuous ? state.instanceMarksAfter(seen.applied) : undefined
+    this.#seen = { applied, restores }
+    const marks = seen?.restores === restores ? state.instanceMarksAfter(seen.applied) : undefined
     if (!marks) await this.#scanCatalog()
     await forEachInSteps(marks ?? [], ({ service, node, id }) => {
       const [name, record] = [foldCase(service), state.catalog.shownService(node, id)]
@@ -63,13 +59,12 @@ export class PolicySync {
     const instances = state.instances(service)
     await runSteps(instances.prepare?.() ?? [])
     const { policy, problems } = requestOf(instances.run().value.map((instance) => instance.service))
-    const isSupported = state.formatLevel >= gates.protection
-    this.#warn(service, policy && !isSupported ? [...problems, upgradeProblem] : problems)
+    this.#warn(service, problems)
     const known = state.table(protections).rows().get(service)
-    const hasRules = state.formatLevel >= gates.protectionRules
-    const isOutdated = hasRules && known !== undefined && !known.tally
-    if (isSupported && (isOutdated || !sameContent(known?.policy, policy))) {
-      await this.#registry.write({ type: hasRules ? 'protect-service' : 'set-protection', service, policy })
+    // A service that was stored with the rules of level 4 is converted by the same command.
+    const isOutdated = known !== undefined && !known.tally
+    if (isOutdated || !sameContent(known?.policy, policy)) {
+      await this.#registry.write({ type: 'protect-service', service, policy })
       if (!policy && known && isProtecting(known)) {
         this.#log.info('protection ended, because the service no longer requests it', { service })
       }

@@ -1,5 +1,4 @@
 /** The two tables of protection, with their hooks in the catalog. */
-import { gates } from '../../base/format-level.ts'
 import { table, type Table } from '../../state/schema/table.ts'
 import { advanceProtection, ageInstances, protectService, setProtection } from './commands.ts'
 import { onInstanceChange, showInstance } from './hooks.ts'
@@ -7,7 +6,6 @@ import { isAging, keyOf, protectionRecord, protections, recentInstances, recentR
 
 const shared = {
   command: [setProtection, advanceProtection, protectService, ageInstances],
-  level: gates.protection,
   consul: 'none',
   isDerived: true,
   lostAs: 'records of protection',
@@ -19,7 +17,6 @@ export const tables: readonly Table[] = [
     name: protections.name,
     record: protectionRecord,
     key: ({ service }) => service,
-    levelOf: ({ tally }) => (tally ? gates.protectionRules : gates.protection),
     // Only these need the leader's attention.
     groups: {
       health: ({ phase, failed, tally }) => {
@@ -37,7 +34,6 @@ export const tables: readonly Table[] = [
     name: recentInstances.name,
     record: recentRecord,
     key: keyOf,
-    levelOf: ({ course }) => (course ? gates.protectionRules : gates.protection),
     groups: {
       service: ({ service }) => service,
       failed: ({ service, failedAt }) => (failedAt > 0 ? service : undefined),

@@ -86,7 +86,7 @@ async function set(
   command: Omit<SetPreparedQueryCommand, 'type'>,
 ): Promise<ApiReply> {
   if (command.query) checkTemplate(command.query)
-  const type = command.query?.search.connect ? 'set-connect-query' : 'set-prepared-query'
+  const type = 'set-prepared-query'
   const stamping = { guard: call.request.guard, recordId: command.id }
   const { index, result } = await context.registry.write({ type, ...command }, undefined, stamping)
   return replayQuery(context, call, { position: index, result, recordId: command.id })

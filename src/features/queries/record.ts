@@ -57,7 +57,7 @@ const failover = record({
   /** Number of nearest datacenters to try before the listed ones. */
   nearestN: field('NearestN', number),
   datacenters: field('Datacenters', orNil(texts)),
-  /** Replaces `datacenters` in newer clients, and may name peers. Those need format level 9. */
+  /** Replaces `datacenters` in newer clients, and may name peers. */
   targets: field('Targets', orNil(targets)),
 })
 
@@ -74,9 +74,9 @@ const localSearch = record(
     tags: field('Tags', orNil(texts)),
     nodeMeta: field('NodeMeta', labels),
     serviceMeta: field('ServiceMeta', labels),
-    /** Finds the instances through which the mesh reaches the service. Needs format level 4. */
+    /** Finds the instances through which the mesh reaches the service. */
     connect: { ...field('Connect', flag), isOptional: true as const },
-    /** Searches the imports from this peer instead of the catalog. Needs format level 9. */
+    /** Searches the imports from this peer instead of the catalog. */
     peer: { ...field('Peer', text), isOptional: true as const },
   },
   {

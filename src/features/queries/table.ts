@@ -1,19 +1,12 @@
 /** The table of prepared queries, its log command, and the search by name. */
-import { gates } from '../../base/format-level.ts'
 import type { Query, StateReader } from '../../state/reader.ts'
 import type { RowReader } from '../../state/schema/rows.ts'
 import { table, type CommandDeclaration, type Table } from '../../state/schema/table.ts'
 import { foldCase } from '../../state/topics.ts'
-import {
-  foreignFieldOf,
-  hasPeers,
-  preparedQuery,
-  type PreparedQueryData,
-  type PreparedQueryRecord,
-} from './record.ts'
+import { foreignFieldOf, preparedQuery, type PreparedQueryData, type PreparedQueryRecord } from './record.ts'
 
 export interface SetPreparedQueryCommand {
-  /** The second type is for queries with `connect`, which older servers would not apply. */
+  /** The second type means the same. Releases up to 0.11.0 write it for queries with `connect`. */
   readonly type: 'set-prepared-query' | 'set-connect-query'
   readonly id: string
   /** If false, the query must exist. */
@@ -28,16 +21,9 @@ declare module '../../state/commands/command.ts' {
   }
 }
 
-function levelOf({ search }: PreparedQueryData): number {
-  if (hasPeers(search)) return gates.peering
-  return search.connect ? gates.connectQueries : 1
-}
-
 const setPreparedQuery: CommandDeclaration<SetPreparedQueryCommand> = {
   type: 'set-prepared-query',
   number: 41,
-  level: 1,
-  levelFor: ({ query }) => (query ? levelOf(query) : 1),
   meter: 'prepared-query.apply',
   apply({ id, isNew, query }, state, index) {
     const rows = state.rows(preparedQueries)
@@ -65,13 +51,8 @@ export const preparedQueries: Table<PreparedQueryRecord, 'name', 'session' | 'te
     session: ({ session }) => foldCase(session) || undefined,
     template: ({ template }) => template.type || undefined,
   },
-  command: [
-    setPreparedQuery,
-    { ...setPreparedQuery, type: 'set-connect-query', number: 122, level: gates.connectQueries },
-  ],
+  command: [setPreparedQuery, { ...setPreparedQuery, type: 'set-connect-query', number: 122 }],
   snapshotKind: 41,
-  level: 1,
-  levelOf,
   consul: {
     type: 7,
     consequenceOf: (path, { Service }) =>

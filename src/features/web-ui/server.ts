@@ -15,13 +15,12 @@ export const open = async (server: ServerPorts): Promise<FeatureOnServer> => ({
   ...(server.registry.namespace === undefined && { whileLeader: (repeat) => repeat(recordElection(server)) }),
 })
 
-/** Writes as soon as the format level permits it, and again after a restore, which replaces the list with the backup's. */
+/** Writes after the election, and again after a restore, which replaces the list with the backup's. */
 function recordElection({ registry, config }: ServerPorts): LeaderTask {
   const { state } = registry
   let restoresSeen: number | undefined
   return {
     purpose: 'add this election to the timeline',
-    level: elections.level,
     async run() {
       const { restores } = state
       if (restoresSeen === restores) return

@@ -1,5 +1,4 @@
 /** The latest leaders. Each one adds itself, so all servers have the same list, also after a restart. */
-import { gates } from '../../base/format-level.ts'
 import { field, record, stamps } from '../../records/record.ts'
 import { count, text, type TypeOf } from '../../records/types.ts'
 import { table, type CommandDeclaration } from '../../state/schema/table.ts'
@@ -31,7 +30,6 @@ export const electionsMax = 256
 const recordLeader: CommandDeclaration<RecordLeaderCommand> = {
   type: 'record-leader',
   number: 87,
-  level: gates.elections,
   growth: () => 0,
   apply({ node }, state, index) {
     const rows = state.rows(elections)
@@ -46,7 +44,6 @@ export const elections = table<Election>({
   record: election,
   // A new election replaces the oldest one.
   key: ({ id }) => String(id % electionsMax),
-  level: recordLeader.level,
   snapshotKind: 89,
   decodedAs: 'Election',
   consul: 'none',

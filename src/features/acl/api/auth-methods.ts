@@ -1,11 +1,10 @@
 /** Endpoints for auth methods, which let applications and users log in. Each datacenter has its own auth methods. */
-import { gates } from '../../../base/format-level.ts'
 import { readAuthMethodBody } from '../json/bodies.ts'
 import { authMethodJson, authMethodStubJson } from '../json/records.ts'
 import { encodeJson, encodeRows } from '../../../consul-json/encode.ts'
 import type { ApiReply } from '../../../ports/request.ts'
 import { formatDurationMs } from '../../../base/duration.ts'
-import { badRequest, failure, RegistryError } from '../../../base/failure.ts'
+import { badRequest, RegistryError } from '../../../base/failure.ts'
 import { isObject } from '../../../records/types.ts'
 import type { AuthMethodData, AuthMethodRecord } from '../../../state/access.ts'
 import { newAuthMethod } from '../login/auth-methods.ts'
@@ -70,7 +69,6 @@ export async function writeAuthMethod(context: AclContext, { request, rest }: Ca
   const existing = context.registry.state.access.one('authMethods', name).run().value
   const type = body.type || (existing?.type ?? '')
   if (existing && existing.type !== type) throw refusal('the Type field of an Auth Method is immutable')
-  if (type === 'oidc') requireOidcLevel(context)
   refuseHiddenSecrets(body.config)
   const data: AuthMethodData = {
     name: existing?.name ?? name,
@@ -96,13 +94,6 @@ function refuseHiddenSecrets(settings: unknown): void {
       )
     refuseHiddenSecrets(value)
   }
-}
-
-/** Older servers would show the client's secret to every reader of auth methods, and cannot finish a login. */
-function requireOidcLevel({ registry }: AclContext): void {
-  const current = registry.state.formatLevel
-  if (current < gates.oidc)
-    throw failure('cluster.too-old', { level: gates.oidc, current, servers: 'the older servers' })
 }
 
 async function check(context: AclContext, data: AuthMethodData): Promise<void> {

@@ -18,7 +18,6 @@ import type { RegistryContext } from '../../../api/reading/registry-context.ts'
 import type { Run } from '../../../api/routing/route.ts'
 import type { Stamping } from '../../../ports/stamp.ts'
 import { hasCopies } from '../../../access/token-policies.ts'
-import { asSecondary } from '../commands.ts'
 
 export interface AclContext extends RegistryContext {
   readonly acl: AclSettings
@@ -81,7 +80,7 @@ export async function remove(
 ): Promise<ApiReply> {
   const deletion = { kind, id: foldCase(id) }
   context.deletions.add(deletion)
-  const place = isPrimary(context) ? {} : asSecondary(context.registry.state.formatLevel)
+  const place = isPrimary(context) ? {} : { inSecondary: true as const }
   try {
     return doneReply(true, await change(context, request, { set: {}, remove: { [kind]: [id] }, ...place }))
   } finally {

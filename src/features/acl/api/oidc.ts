@@ -31,7 +31,7 @@ export async function listOidcMethods(context: AclContext, call: Call): Promise<
   const { state, datacenter } = context.registry
   await context.registry.readBarrier(call.request.scope.consistency ?? 'default')
   const own = (hasLocalTokens(context) ? state.access.all('authMethods').run().value : [])
-    .filter((method) => method.type === 'oidc' && !whyOff(method, state.formatLevel))
+    .filter((method) => method.type === 'oidc' && !whyOff(method))
     .map(({ name, displayName, tokenLocality }): LoginChoice => ({
       Name: name,
       DisplayName: displayName,
@@ -125,7 +125,7 @@ async function oidcMethod(
     const shown = JSON.stringify(name.slice(0, 128))
     throw badRequest(`the datacenter ${registry.datacenter} has no auth method ${shown} of type oidc`)
   }
-  const off = whyOff(record, registry.state.formatLevel)
+  const off = whyOff(record)
   if (off) throw refusal(off)
   return { record, method: (await authMethodOf(record, context)) as OidcAuth }
 }

@@ -1,5 +1,4 @@
 /** Auth methods by type. Instances are cached, because they hold the keys that they have fetched. */
-import { gates } from '../../../base/format-level.ts'
 import type { AuthMethodData, AuthMethodRecord } from '../../../state/access.ts'
 import type { AuthMethod, AuthMethodContext } from './auth-method.ts'
 import { refusal } from '../api/context.ts'
@@ -33,20 +32,11 @@ export function authMethodOf(record: AuthMethodRecord, context: AuthMethodContex
 }
 
 /** Explains why nobody can log in with an `oidc` auth method, including the remedy. */
-export function whyOff({ name, type, salt }: Definition, formatLevel: number): string | undefined {
-  if (type !== 'oidc') return undefined
-  const off = `nobody can log in with the auth method ${name}`
-  // A restore can bring an OIDC auth method into a cluster below the required format level.
-  if (formatLevel < gates.oidc) {
-    return (
-      `${off} below format level ${gates.oidc}, and servers of 0.4.0 show its secret to tokens with acl:read; ` +
-      'upgrade all servers and remove format_level, or delete it'
-    )
-  }
-  if (salt !== undefined) return undefined
+export function whyOff({ name, type, salt }: Definition): string | undefined {
+  if (type !== 'oidc' || salt !== undefined) return undefined
   // Earlier releases stored auth methods from Consul snapshots without using them. An upgrade must not start admitting users.
   return (
-    `${off}, because a release without OIDC stored it; check its binding rules, ` +
+    `nobody can log in with the auth method ${name}, because a release without OIDC stored it; check its binding rules, ` +
     `then run 'proconsul acl auth-method update -name=${name}', or delete it`
   )
 }

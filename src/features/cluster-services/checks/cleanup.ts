@@ -1,6 +1,5 @@
 /** Runs on the leader: creates the servers' shared secret, and removes rows orphaned by direct catalog changes. */
 import { randomBytes } from 'node:crypto'
-import { gates } from '../../../base/format-level.ts'
 import type { Cancellation } from '../../../base/cancellation.ts'
 import type { Registry } from '../../../ports/registry.ts'
 import type { LeaderTask } from '../../../server/leader/task-loop.ts'
@@ -42,7 +41,6 @@ export function keepClean({ registry, board }: CleanupParts): LeaderTask {
   }
   return {
     purpose: 'clean up cluster services',
-    level: gates.clusterServices,
     run: (leading) => tidy(leading).then(() => pauseMs),
   }
 }

@@ -1,11 +1,10 @@
 /** Derives from the state which checks the servers must run. Every server holds the full list, so that it can take over. */
-import { gates } from '../../../base/format-level.ts'
 import type { Clock } from '../../../base/clock.ts'
 import { retentionMsMax } from '../../../base/rules/protection-options.ts'
 import { runSteps, type Steps } from '../../../base/steps.ts'
 import type { Stop } from '../../../base/stop.ts'
 import { onChange } from '../../../server/leader/passes.ts'
-import { formatLevelTopic, type CheckRecord, type NodeData, type StateReader } from '../../../state/index.ts'
+import { type CheckRecord, type NodeData, type StateReader } from '../../../state/index.ts'
 import { parseTerms, viewOf, type CheckSpec } from '../instances.ts'
 import {
   checkTable,
@@ -127,11 +126,7 @@ export class JobBoard {
       isDue = true
       if (!isBusy) void scan()
     }
-    const topics = [
-      ...state.nodesWithChecks().topics,
-      ...state.table(checkTable).all().topics,
-      formatLevelTopic,
-    ]
+    const topics = [...state.nodesWithChecks().topics, ...state.table(checkTable).all().topics]
     const unwatch = onChange(state, topics, request)
     request()
     return () => {
@@ -146,7 +141,6 @@ export class JobBoard {
     yield
     const state = this.#state
     const view = viewOf(state)
-    if (state.formatLevel < gates.clusterServices) return
     const known = this.#restores === state.restores ? this.jobs : new Map<string, Job>()
     if (this.#restores !== state.restores) this.#healthy.clear()
     this.#restores = state.restores

@@ -1,5 +1,4 @@
 /** The endpoint for traffic changes. */
-import { gates } from '../../../base/format-level.ts'
 import type { Call } from '../../../api/call.ts'
 import { filterOf } from '../../../api/filter/filter.ts'
 import type { QueryString } from '../../../api/query-string.ts'
@@ -42,12 +41,8 @@ export async function readTrafficChanges(context: RegistryContext, call: Call): 
       return encodeCached(found.slice(0, limit), trafficChangeJson, { keep: () => true })
     },
   })
-  // An empty list would claim that nothing has changed.
-  if (state.formatLevel < gates.trafficHistory) {
-    const reason = 'traffic changes are recorded when all servers run release 0.5.0 or newer; upgrade them'
-    throw failure('api.not-found', { reason })
-  }
   if (state.table(historyLimit).rows().get(limitKey)?.bytesMax) return reply
+  // An empty list would claim that nothing has changed.
   const reason = 'the cluster keeps no history; set limits.health_history_size above 0 on the servers'
   throw failure('api.not-found', { reason })
 }

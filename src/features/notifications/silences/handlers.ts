@@ -12,8 +12,7 @@ import {
 } from '../../../api/reading/visibility.ts'
 import { withWarnings } from '../../../api/replies.ts'
 import { formatDurationMs } from '../../../base/duration.ts'
-import { badRequest, failure } from '../../../base/failure.ts'
-import { gates } from '../../../base/format-level.ts'
+import { badRequest } from '../../../base/failure.ts'
 import { namespaceFault } from '../../../base/rules/namespace.ts'
 import { filterInSteps } from '../../../base/steps.ts'
 import { encodeRows } from '../../../consul-json/encode.ts'
@@ -97,9 +96,6 @@ export async function setSilence(context: RegistryContext, call: Call): Promise<
   if (TTL < ttlMs.min || TTL > ttlMs.max)
     throw badRequest(`TTL is ${formatDurationMs(TTL)}; use a duration from "1s" to "720h", such as "2h"`)
   await authorize(context, call, target)
-  const current = registry.state.formatLevel
-  if (peer && current < gates.peerSilences)
-    throw failure('cluster.too-old', { level: gates.peerSilences, current, servers: 'the older servers' })
   const rows = registry.state.table(silenceTable).rows()
   const count = rows.size + 1
   const countMax = countMaxFor(silencesMax, call.rights, { count, isUrgent: () => false })

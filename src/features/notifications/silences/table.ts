@@ -1,5 +1,4 @@
 /** The replicated silences: at most one for each service, node or peer. Pure. */
-import { gates } from '../../../base/format-level.ts'
 import { field, optional, record, stamps } from '../../../records/record.ts'
 import { text, time, type TypeOf } from '../../../records/types.ts'
 import type { StateReader } from '../../../state/index.ts'
@@ -44,8 +43,6 @@ export const silenceTable: Table<Silence, never, never> = table<Silence>({
   key: silenceKey,
   command: 92,
   snapshotKind: 92,
-  level: gates.silences,
-  levelOf: ({ peer }) => (peer ? gates.peerSilences : gates.silences),
   consul: 'none',
   lostAs: 'silences of notifications',
   decodedAs: 'Silence',
