@@ -1,8 +1,8 @@
 /**
- * `npm run surface`: writes what this version adds to the public surface to `test/surface/`, one name per line. A test fails if a name
- * from any of these lists disappears. With `--check`, it only fails if the list is incomplete.
+ * `npm run surface`: replaces the list in `test/surface/` with the public names of this version, one per line.
+ * With `--check`, it only fails if that would change the list.
  */
-import { globSync, readFileSync, writeFileSync } from 'node:fs'
+import { globSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { version } from '../../src/base/version.ts'
@@ -10,8 +10,10 @@ import { endpoints, type Endpoint } from '../api/endpoints.ts'
 import { components, fieldsOf, nameOf, partsOf, type Schema } from '../api/schema.ts'
 import { packageExports } from './exports.ts'
 import { programNames } from './program.ts'
+import { spellingOf, withoutUpgradeStep } from './upgrade-steps.ts'
 
-const folder = join(import.meta.dirname, '../../test/surface')
+const root = join(import.meta.dirname, '../..')
+const folder = join(root, 'test/surface')
 
 const referencesOf = (schema: Schema): string[] =>
   [nameOf(schema) ?? partsOf(schema).flatMap(referencesOf)].flat()
@@ -37,31 +39,41 @@ function endpointNames({ id, request, ownParameters, shared, body = {}, response
   ]
 }
 
-export const surface: ReadonlySet<string> = new Set([
+const surface: ReadonlySet<string> = new Set([
   ...(await programNames()),
   ...packageExports(),
   ...endpoints.flatMap(endpointNames),
   ...[...components].flatMap(([name, schema]) => fieldNames(name, schema)),
 ])
 
-/** By release. */
-export const lists: ReadonlyMap<string, readonly string[]> = new Map(
-  globSync('*.txt', { cwd: folder }).map((file) => [
-    basename(file, '.txt'),
-    readFileSync(join(folder, file), 'utf8').split('\n').filter(Boolean),
-  ]),
+const [file, ...others] = globSync(join(folder, '*.txt'))
+if (!file || others.length > 0) throw new Error('test/surface/ must have one list, that of the last release')
+const release = basename(file, '.txt')
+export const listed: readonly string[] = readFileSync(file, 'utf8').split('\n').filter(Boolean)
+
+/** A message for each name that has disappeared without an upgrade step. */
+export const unannouncedRemovals: readonly string[] = withoutUpgradeStep(
+  listed.filter((name) => !surface.has(name)),
+  release,
+  readFileSync(join(root, 'CHANGELOG.md'), 'utf8'),
+).map(
+  (name) =>
+    `${name} is gone; bring it back, or name \`${spellingOf(name)}\` under "Before you upgrade" in CHANGELOG.md`,
 )
+
+function fail(message: string): void {
+  console.error(message)
+  process.exitCode = 1
+}
 
 if (import.meta.main) {
   const { check } = parseArgs({ options: { check: { type: 'boolean' } } }).values
-  const added = [...surface.difference(new Set([...lists.values()].flat()))]
-  // It never removes a line, so that running it cannot hide a loss.
-  const lines = [...(lists.get(version) ?? []), ...added].toSorted()
-  if (!check) writeFileSync(join(folder, `${version}.txt`), `${lines.join('\n')}\n`)
-  else if (added.length > 0) {
-    console.error(
-      `test/surface/${version}.txt lacks ${added.length} names, such as "${added[0]}"; run npm run surface, and commit it`,
-    )
-    process.exitCode = 1
-  }
+  const isUpToDate = release === version && surface.symmetricDifference(new Set(listed)).size === 0
+  // A new list would hide these.
+  if (unannouncedRemovals.length > 0) fail(unannouncedRemovals.join('\n'))
+  else if (!check) {
+    rmSync(file)
+    writeFileSync(join(folder, `${version}.txt`), `${[...surface].toSorted().join('\n')}\n`)
+  } else if (!isUpToDate)
+    fail(`test/surface/ lacks the list of ${version}; run npm run surface, and commit it`)
 }
