@@ -30,7 +30,7 @@ import { overrideTable } from '../../src/features/overrides/table.ts'
 import { silenceTable } from '../../src/features/notifications/silences/table.ts'
 import { preparedQueries } from '../../src/features/queries/table.ts'
 import { portsOf, sidecarFlags } from './record-ports.ts'
-import { bytesOf, expectAnswers, jsonOf, replay, saved, unpackInto } from './recorded.ts'
+import { bytesOf, expectAnswers, jsonOf, releasesSince, replay, saved, unpackInto } from './recorded.ts'
 
 const net = await claimNet()
 
@@ -42,11 +42,13 @@ afterEach(() => rmSync(folder, { recursive: true, force: true }))
 
 const unpack = (release: string, name: string): string => unpackInto(folder, release, name)
 
-const releases = ['0.1.0', '0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0', '0.9.0', '0.10.0']
+const releases = releasesSince('0.1.0')
 
 /** Starting an agent is what costs time, so CI does it only for the first and the last release that has a kind of data. */
 function startedSince(first: string): readonly string[] {
-  return [first, ...ifFull(...releases.slice(releases.indexOf(first) + 1, -1)), lastRelease]
+  return releasesSince(first).flatMap((release) =>
+    release === first || release.startsWith(lastRelease) ? [release] : ifFull(release),
+  )
 }
 
 const servers = releases.flatMap((release) => [
@@ -132,13 +134,23 @@ const written = [
     ),
     missing: [kinds.indexOffset] as number[],
   })),
-  ...Object.entries({ '0.7.0': 6, '0.8.0': 7, '0.9.0': 8, '0.10.0': 9 }).map(([release, level]) => ({
+  ...[
+    ...Object.entries({ '0.7.0': 6, '0.8.0': 7, '0.9.0': 8, '0.10.0': 9 }).map(([release, level]) => ({
+      release,
+      level,
+      // These began at level 4, so they have ended the pause of mesh gateways, and claimed older entries.
+      own: [175, 191],
+    })),
+    { release: '0.11.0-level-9', level: 9, own: [] },
+    { release: '0.11.0', level: 10, own: [203] },
+  ].map(({ release, level, own }) => ({
     release,
     level,
     codes: [1, 3, 4, 6, 7, 8, 9, 10, 11, 12, 20, 21, 22, 23, 24, 25, 40, 41, 60, 61].concat(
       [2, 71, 73, 76, 77, 80, 81, 83, 84, 86, 87, 90, 91, 93, 100, 105, 110, 111, 122],
-      [72, 92, 130, 140, 141, 142, 170, 175],
-      [94, 190, 191, 192, 193, 194],
+      [72, 92, 130, 140, 141, 142, 170],
+      [94, 190, 192, 193, 194],
+      own,
     ),
     // The server of `namespaces.test.ts` has the list of namespaces, and those of `peering.test.ts` have peerings and imports.
     missing: [kinds.indexOffset, 195, 200, 201] as number[],
@@ -286,7 +298,7 @@ describe.each(startedSince('0.4.0'))('the records of the features of %s', (relea
   })
 })
 
-test.each(['0.5.0', '0.6.0', '0.7.0', '0.8.0', '0.9.0', '0.10.0'])(
+test.each(releasesSince('0.5.0'))(
   'a server of %s has silences, logins of people, callers and the IDs of overridden nodes',
   async (release) => {
     const state = await stateIn(release)
@@ -313,7 +325,7 @@ test('a client of 0.5.0 still knows why its container has ended', async () => {
   ])
 })
 
-describe.each(['0.6.0', '0.7.0', '0.8.0', '0.9.0', '0.10.0'])('the local files of %s', (release) => {
+describe.each(releasesSince('0.6.0'))('the local files of %s', (release) => {
   async function load(name: string) {
     const files = new RegistrationFiles(unpack(release, name), silentLogger)
     const registered = await files.load()
@@ -370,10 +382,12 @@ describe.each(['0.6.0', '0.7.0', '0.8.0', '0.9.0', '0.10.0'])('the local files o
 })
 
 // These tests start no agent, which would drop the expired instances a day after they were recorded.
-describe.each(['0.7.0', '0.8.0', '0.9.0', '0.10.0'])('the data of %s', (release) => {
+describe.each(releasesSince('0.7.0'))('the data of %s', (release) => {
   test('has the owners of entries, announced outages and expired cluster services', async () => {
     const state = await stateIn(release)
-    for (const id of ['claimed', 'owned']) expect(state.catalog.service('killed', id)?.isOwned, id).toBe(true)
+    // Up to 0.10.0, the recorded servers also claimed an entry that they had written below level 6.
+    const owned = releasesSince('0.11.0-level-9').includes(release) ? ['owned'] : ['claimed', 'owned']
+    for (const id of owned) expect(state.catalog.service('killed', id)?.isOwned, id).toBe(true)
     expect(state.table(outageTable).rows().where('watch', 'pager')).toMatchObject([
       { serviceName: 'sleeper' },
     ])
@@ -397,7 +411,7 @@ describe.each(['0.7.0', '0.8.0', '0.9.0', '0.10.0'])('the data of %s', (release)
   })
 })
 
-describe.each(['0.8.0', '0.9.0', '0.10.0'])('the data of %s', (release) => {
+describe.each(releasesSince('0.8.0'))('the data of %s', (release) => {
   test('has the labels of lost instances, and which departures were unplanned', async () => {
     const state = await stateIn(release)
     expect(state.store(historyEntries).current().copy()).toContainEqual(
@@ -414,15 +428,21 @@ describe.each(['0.8.0', '0.9.0', '0.10.0'])('the data of %s', (release) => {
   })
 })
 
-test.each(['0.10.0'])('the sidecars and exposed checks of %s keep their automatic ports', async (release) => {
-  const host = `${net}.1`
-  const flags = ['-server', '-bootstrap-expect=1', `-data-dir=${unpack(release, 'ports')}`]
-  // The new service comes first, so it would take the lowest ports.
-  const server = new AgentProcess(host, 'ports', [...flags, ...sidecarFlags(host, ['added', 'shop', 'cart'])])
-  await server.start()
-  try {
-    expect(await portsOf(server, ['cart', 'shop'])).toEqual(jsonOf(release, 'ports'))
-  } finally {
-    await server.kill()
-  }
-})
+test.each(releasesSince('0.10.0'))(
+  'the sidecars and exposed checks of %s keep their automatic ports',
+  async (release) => {
+    const host = `${net}.1`
+    const flags = ['-server', '-bootstrap-expect=1', `-data-dir=${unpack(release, 'ports')}`]
+    // The new service comes first, so it would take the lowest ports.
+    const server = new AgentProcess(host, 'ports', [
+      ...flags,
+      ...sidecarFlags(host, ['added', 'shop', 'cart']),
+    ])
+    await server.start()
+    try {
+      expect(await portsOf(server, ['cart', 'shop'])).toEqual(jsonOf(release, 'ports'))
+    } finally {
+      await server.kill()
+    }
+  },
+)

@@ -7,11 +7,11 @@ import { AgentProcess } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
 import { claimNet } from '../support/loopback-net.ts'
 import { memoryFolder } from '../support/memory-folder.ts'
-import { bytesOf, expectAnswers, jsonOf, replay, saved, unpackInto } from './recorded.ts'
+import { bytesOf, expectAnswers, jsonOf, releasesSince, replay, saved, unpackInto } from './recorded.ts'
 
 const net = await claimNet()
 
-describe.each(['0.9.0', '0.10.0'])('the namespaces of %s', (release) => {
+describe.each(releasesSince('0.9.0'))('the namespaces of %s', (release) => {
   function unpack(name: string): string {
     const folder = memoryFolder('old-namespaces-')
     onTestFinished(() => rmSync(folder, { recursive: true, force: true }))

@@ -6,11 +6,9 @@ import { newestLevel } from '../../src/base/format-level.ts'
 import { importTable } from '../../src/features/peering/state/imports.ts'
 import { isAcceptor, isDialer, peeringTable } from '../../src/features/peering/state/peerings.ts'
 import { becomes, dig, send } from '../e2e/namespaces/world.ts'
-import { AgentProcess, proconsul } from '../support/agent-process.ts'
+import { AgentProcess } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
-import { ifFull } from '../support/full.ts'
 import { memoryFolder } from '../support/memory-folder.ts'
-import { oldRelease } from '../support/old-release.ts'
 import {
   claimPeeredNet,
   importingHost,
@@ -19,7 +17,7 @@ import {
   routesOf,
   untilImported,
 } from './record-peering.ts'
-import { bytesOf, expectAnswers, jsonOf, replay, saved, unpackInto } from './recorded.ts'
+import { bytesOf, expectAnswers, jsonOf, releasesSince, replay, saved, unpackInto } from './recorded.ts'
 
 afterAll(await claimPeeredNet())
 
@@ -31,8 +29,7 @@ function newFolder(): string {
   return folder
 }
 
-async function start(agent: AgentProcess, program = proconsul): Promise<AgentProcess> {
-  agent.program = program
+async function start(agent: AgentProcess): Promise<AgentProcess> {
   onTestFailed(() => console.log(agent.output))
   onTestFinished(async () => {
     await agent.kill()
@@ -41,15 +38,14 @@ async function start(agent: AgentProcess, program = proconsul): Promise<AgentPro
   return agent
 }
 
-async function startServer(role: Role, dataDir: string, program = proconsul): Promise<AgentProcess> {
+async function startServer(role: Role, dataDir: string): Promise<AgentProcess> {
   const { host, flags } = peeredAgents[role]
-  const server = await start(new AgentProcess(host, role, [...flags, `-data-dir=${dataDir}`]), program)
+  const server = await start(new AgentProcess(host, role, [...flags, `-data-dir=${dataDir}`]))
   await eventually('it leads', () => server.put('/v1/kv/first', '1'))
-  if (program === proconsul)
-    await eventually('it has the newest level', async () => {
-      const { Stats } = await server.get<{ Stats: { raft: Record<string, string> } }>('/v1/agent/self')
-      return Stats.raft['format_level'] === String(newestLevel)
-    })
+  await eventually('it has the newest level', async () => {
+    const { Stats } = await server.get<{ Stats: { raft: Record<string, string> } }>('/v1/agent/self')
+    return Stats.raft['format_level'] === String(newestLevel)
+  })
   return server
 }
 
@@ -63,7 +59,7 @@ async function expectProduction(acceptor: AgentProcess): Promise<void> {
   expect(await acceptor.get('/v1/namespace/prod')).toMatchObject({ Production: true })
 }
 
-describe.each(['0.10.0'] as const)('the peerings of %s', (release) => {
+describe.each(releasesSince('0.10.0'))('the peerings of %s', (release) => {
   const unpack = (name: string): string => unpackInto(newFolder(), release, name)
 
   test.for([
@@ -98,20 +94,11 @@ describe.each(['0.10.0'] as const)('the peerings of %s', (release) => {
     expect(await dig(client, 'mail.service.consul')).toBe('10.0.0.1')
   })
 
-  test.for([
-    { upgraded: ['acceptor', 'dialer'] },
-    ...ifFull({ upgraded: ['acceptor'] }, { upgraded: ['dialer'] }),
-  ])('keep their imports, and resume with their secrets, after an upgrade of $upgraded', async (row) => {
-    const startWithData = (role: Role): Promise<AgentProcess> =>
-      startServer(
-        role,
-        unpack(role),
-        row.upgraded.some((each) => each === role) ? proconsul : oldRelease(release),
-      )
+  test('keep their imports, and resume with their secrets', async () => {
     // Without its peer, the dialer can only have these from its own data.
-    const dialer = await startWithData('dialer')
+    const dialer = await startServer('dialer', unpack('dialer'))
     await expectAnswers(dialer, jsonOf(release, 'dialer'))
-    const acceptor = await startWithData('acceptor')
+    const acceptor = await startServer('acceptor', unpack('acceptor'))
     await expectAnswers(acceptor, jsonOf(release, 'acceptor'))
     await expectProduction(acceptor)
 

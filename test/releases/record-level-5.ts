@@ -1,35 +1,15 @@
 /** For `record.ts`: uses every feature of format level 5 at real agents. */
-import { writeFileSync } from 'node:fs'
 import { MockEngine } from '../features/docker/mock-engine.ts'
 import type { AgentProcess } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
 import { clientSecret, IdentityProvider } from '../support/identity-provider.ts'
 
 const TTL = '87600h'
-const modes = '/v1/connect/mesh-gateway-modes'
 
 async function send(server: AgentProcess, method: string, path: string, json?: object): Promise<string> {
   const { status, body } = await server.api.request(method, path, json && { body: JSON.stringify(json) })
   if (status !== 200) throw new Error(`${method} ${path}: ${status} ${body.toString()}`)
   return body.toString()
-}
-
-/** Returns a backup of level 4 with a mode of mesh gateways. Restoring it pauses the modes again. */
-export async function riseToLevel5(
-  server: AgentProcess,
-  configFile: string,
-  save: () => Promise<Buffer>,
-): Promise<Buffer> {
-  const Proxy = { DestinationServiceName: 'far', MeshGateway: { Mode: 'local' } }
-  const Service = { Kind: 'connect-proxy', Service: 'far-proxy', Port: 21_000, Proxy }
-  await eventually('the level is 4', () =>
-    server.put('/v1/catalog/register', { Node: 'far', Address: '10.0.0.4', Service }),
-  )
-  const backup = await save()
-  writeFileSync(configFile, '')
-  await server.put('/v1/agent/reload')
-  await eventually('the level is 5', () => server.put(modes))
-  return backup
 }
 
 /** Only the leader's timers end the start of an instance, and the time for which it is new. */

@@ -1,4 +1,4 @@
-/** For `record.ts`: uses every feature of format level 6, and what agents save outside of Raft since 0.7.0. */
+/** For `record.ts`: uses every feature of format level 6, and what agents save outside of Raft. */
 import type { AgentProcess } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
 import type { Receiver } from '../support/receiver.ts'
@@ -18,12 +18,6 @@ const untilCount = (server: AgentProcess, service: string, count: number): Promi
   eventually(`${service} has ${count} instances`, async () => {
     return (await server.get<unknown[]>(`/v1/catalog/service/${service}`)).length === count
   })
-
-/** Call below level 6. The agent claims this entry when the level has risen. */
-export async function writeUnowned(server: AgentProcess): Promise<void> {
-  await server.put(register, { Name: 'claimed' })
-  await untilCount(server, 'claimed', 1)
-}
 
 /** Their TTLs cause an outage, and remove them a minute later. */
 export async function startExpiry(server: AgentProcess): Promise<void> {

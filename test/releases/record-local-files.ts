@@ -1,4 +1,4 @@
-/** For `record.ts`: makes a server write what it saves outside of Raft since 0.6.0. */
+/** For `record.ts`: makes a server write what it saves outside of Raft. */
 import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { AgentProcess } from '../support/agent-process.ts'
@@ -41,13 +41,6 @@ export async function writeLocalFiles(server: AgentProcess): Promise<void> {
   await holdBackRoute(server)
   await server.put('/v1/agent/check/register', { Name: 'probe', TCP: `${server.host}:8500`, Interval: '1s' })
   await untilSaved(server, 'checks/states', 'passing')
-}
-
-/** Only 0.6.0 retains the removal of a service that no read of the catalog has shown. */
-export async function writeConfirmedRemoval(server: AgentProcess): Promise<void> {
-  await server.put('/v1/agent/service/register', { Name: 'brief' })
-  await server.put('/v1/agent/service/deregister/brief')
-  await untilSaved(server, 'endings/*.json', 'goneAtIndex')
 }
 
 /** The client has no server that could confirm them. */

@@ -96,7 +96,7 @@ export async function writePeerings(peered: Peered): Promise<string> {
 }
 
 /** The state of a link and its indexes change when a server starts, and a restore drops what identifies the peer. */
-const lastingFields = ['ID', 'Name', 'Meta', 'Exports', 'SharedNames']
+const lastingFields = ['ID', 'Name', 'Meta', 'Exports', 'SharedNames', 'ListedNames']
 
 /** What a server must still answer without a link, and after a restore. */
 export async function peeredAnswers(peered: Peered, server: AgentProcess): Promise<object> {

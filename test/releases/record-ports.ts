@@ -1,4 +1,4 @@
-/** For `record.ts`: the automatic ports that an agent saves since 0.10.0. */
+/** For `record.ts`: the automatic ports that an agent saves. */
 import type { AgentProcess } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
 import { untilSaved } from './record-local-files.ts'

@@ -1,8 +1,10 @@
 /**
- * Writes the data directories that later releases must open: runs an older release, has it write every kind of command
+ * Writes the data directories that later releases must open: runs the last release, has it write every kind of command
  * and record, and packs what is on its disk into a folder with its name, with what it answered itself.
+ * The data of earlier releases comes from earlier versions of this script.
  *
- *     node scripts/run.mjs test/releases/record.ts 0.10.0
+ *     node scripts/run.mjs test/releases/record.ts 0.11.0
+ *     node scripts/run.mjs test/releases/record.ts 0.11.0 9     the servers hold that format level
  */
 import { execFileSync } from 'node:child_process'
 import { generateKeyPairSync } from 'node:crypto'
@@ -15,17 +17,11 @@ import { eventually } from '../support/eventually.ts'
 import { oldRelease, type Release } from '../support/old-release.ts'
 import { Receiver } from '../support/receiver.ts'
 import { level4Flags, level4Targets, writeLevel4 } from './record-level-4.ts'
-import { level5Targets, riseToLevel5, startAndCrashContainer, writeLevel5 } from './record-level-5.ts'
-import {
-  level6Flags,
-  startExpiry,
-  taggedService,
-  writeLevel6,
-  writeTagsAndExpiry,
-  writeUnowned,
-} from './record-level-6.ts'
+import { level5Targets, startAndCrashContainer, writeLevel5 } from './record-level-5.ts'
+import { level6Flags, startExpiry, taggedService, writeLevel6, writeTagsAndExpiry } from './record-level-6.ts'
 import { writeLevel7 } from './record-level-7.ts'
-import { writeConfirmedRemoval, writeLocalFiles, writePendingRemovals } from './record-local-files.ts'
+import { writeLevel10, writePeeredLevel10 } from './record-level-10.ts'
+import { writeLocalFiles, writePendingRemovals } from './record-local-files.ts'
 import { clientAnswers, serverAnswers, writeNamespaces } from './record-namespaces.ts'
 import {
   claimPeeredNet,
@@ -38,8 +34,10 @@ import {
 import { portsOf, sidecarFlags, untilPortsSaved } from './record-ports.ts'
 
 const release = process.argv[2] as Release
+const heldLevel = process.argv[3]
+const hasLevel10 = Number(heldLevel ?? Infinity) >= 10
 const program = oldRelease(release)
-const target = join(import.meta.dirname, release)
+const target = join(import.meta.dirname, heldLevel ? `${release}-level-${heldLevel}` : release)
 const folder = mkdtempSync(join(tmpdir(), 'proconsul-record-'))
 // The output of a check names the socket of the container engine, so its path is relative.
 process.chdir(folder)
@@ -47,26 +45,16 @@ process.chdir(folder)
 // Requests without a token get this one.
 const management = '11111111-2222-3333-4444-555555555555'
 const access = `acl { enabled = true tokens { initial_management = "${management}" default = "${management}" } }`
-const accessFlags = release === '0.1.0' ? [] : [`-hcl=${access}`]
+const accessFlags = [`-hcl=${access}`]
 
-const isBefore030 = release === '0.1.0' || release === '0.2.0'
-const consulFlags = isBefore030 ? [] : ['-accept-consul-agents']
-const isBefore040 = isBefore030 || release === '0.3.0'
-const isBefore050 = isBefore040 || release === '0.4.0'
-const isBefore060 = isBefore050 || release === '0.5.0'
-const isBefore070 = isBefore060 || release === '0.6.0'
-const isBefore080 = isBefore070 || release === '0.7.0'
-const isBefore090 = isBefore080 || release === '0.8.0'
-const isBefore0100 = isBefore090 || release === '0.9.0'
-/** Since 0.5.0, a server begins at format level 4. */
-const levelFile = join(folder, 'level.hcl')
 const agents: AgentProcess[] = []
 /** It accepts only the first notification, so that later ones stay in the queue. */
 const receiver = await Receiver.start()
 receiver.answer = () => (receiver.requests.length === 1 ? [200, 'ok'] : [503, 'later'])
 
 function agent(host: string, name: string, flags: readonly string[]): AgentProcess {
-  const process = new AgentProcess(host, name, [`-data-dir=${join(folder, name)}`, ...flags])
+  const hold = heldLevel && flags.includes('-server') ? [`-hcl=format_level = ${heldLevel}`] : []
+  const process = new AgentProcess(host, name, [`-data-dir=${join(folder, name)}`, ...flags, ...hold])
   process.program = program
   agents.push(process)
   return process
@@ -199,7 +187,6 @@ async function writeLockDelay(server: AgentProcess): Promise<void> {
   await server.put(`/v1/session/destroy/${long}`)
 }
 
-/** Access control, which 0.1.0 does not have. */
 async function writeAccess(server: AgentProcess): Promise<void> {
   const Rules = 'key_prefix "app/" { policy = "write" }'
   await server.put('/v1/acl/policy', { Name: 'app', Description: 'd', Rules, Datacenters: ['dc1'] })
@@ -226,7 +213,6 @@ async function writeAccess(server: AgentProcess): Promise<void> {
   await server.api.request('DELETE', `/v1/acl/policy/${ID}`)
 }
 
-/** Since 0.3.0. */
 async function writeVersions(server: AgentProcess): Promise<void> {
   await eventually('keys have versions', async () => {
     await server.put('/v1/kv/versioned', 'old')
@@ -235,7 +221,7 @@ async function writeVersions(server: AgentProcess): Promise<void> {
   })
 }
 
-/** Since 0.3.0, records keep what an agent of Consul sent, such as an empty list of tags. */
+/** Records keep what an agent of Consul sent, such as an empty list of tags. */
 async function writeAsConsul(server: AgentProcess): Promise<void> {
   const consul = agent('127.0.44.4', `consul-of-${server.name}`, [`-retry-join=${server.host}`])
   consul.program = need('consul')
@@ -252,48 +238,38 @@ async function writeAsConsul(server: AgentProcess): Promise<void> {
 /** Every kind of entry of the log, also a restore that worked and one that was given up. */
 async function fill(server: AgentProcess): Promise<void> {
   await server.put('/v1/kv/restored', 'yes')
-  if (!isBefore070) await writeUnowned(server)
-  const saveEarly = (): Promise<Buffer> => save(server, 'early')
-  const backup = await (isBefore050 ? saveEarly() : riseToLevel5(server, levelFile, saveEarly))
+  const backup = await save(server, 'early')
   await server.put('/v1/kv/restored', 'no')
   await server.api.request('PUT', '/v1/snapshot', { body: backup })
   await server.api.request('PUT', '/v1/snapshot', { body: backup.subarray(0, backup.length - 20) })
   await writeCatalog(server)
   await writeKeys(server)
   await writeLocks(server)
-  if (release !== '0.1.0') await writeAccess(server)
-  if (!isBefore030) {
-    await writeVersions(server)
-    await writeAsConsul(server)
-  }
-  if (!isBefore040) await writeLevel4(server, receiver)
-  if (!isBefore070) await startExpiry(server)
-  if (!isBefore050) await writeLevel5(server)
-  if (!isBefore070) {
-    const flags = [`-retry-join=${server.host}`, ...accessFlags]
-    await writeLevel6(server, agent('127.0.44.10', `client-of-${server.name}`, flags))
-  }
-  if (!isBefore080) await writeLevel7(server)
+  await writeAccess(server)
+  await writeVersions(server)
+  await writeAsConsul(server)
+  await writeLevel4(server, receiver)
+  await startExpiry(server)
+  await writeLevel5(server)
+  const flags = [`-retry-join=${server.host}`, ...accessFlags]
+  await writeLevel6(server, agent('127.0.44.10', `client-of-${server.name}`, flags))
+  await writeLevel7(server)
+  if (hasLevel10) await writeLevel10(server)
   await writeLockDelay(server)
 }
 
 async function startServer(host: string, name: string): Promise<AgentProcess> {
-  writeFileSync(levelFile, isBefore050 ? '' : 'format_level = 4')
   const server = agent(host, name, [
     '-server',
     '-bootstrap-expect=1',
-    `-config-file=${levelFile}`,
     ...accessFlags,
-    ...consulFlags,
-    ...(isBefore040 ? [] : level4Flags(receiver)),
-    ...(isBefore070 ? [] : level6Flags(receiver)),
+    '-accept-consul-agents',
+    ...level4Flags(receiver),
+    ...level6Flags(receiver),
   ])
   await server.start()
   await eventually('it leads', async () => (await server.put('/v1/kv/first', '1')) === 'true')
-  if (release !== '0.1.0') {
-    // The first token exists once the format level has risen.
-    await eventually('it knows its first token', () => server.get('/v1/acl/token/self'))
-  }
+  await eventually('it knows its first token', () => server.get('/v1/acl/token/self'))
   return server
 }
 
@@ -302,14 +278,14 @@ function writeJson(name: string, value: unknown): void {
 }
 
 async function answersOf(server: AgentProcess): Promise<Record<string, unknown>> {
-  const targets = [...level4Targets, ...(isBefore050 ? [] : level5Targets)].map((target) => `/v1/${target}`)
+  const targets = [...level4Targets, ...level5Targets].map((target) => `/v1/${target}`)
   return Object.fromEntries(await Promise.all(targets.map(async (each) => [each, await server.get(each)])))
 }
 
 async function recordServers(): Promise<void> {
   const killed = await startServer('127.0.44.1', 'killed')
   await fill(killed)
-  if (!isBefore040) writeJson('answers.json', await answersOf(killed))
+  writeJson('answers.json', await answersOf(killed))
   await save(killed, 'killed')
   await killed.kill()
   pack('killed')
@@ -351,9 +327,9 @@ async function recordClient(): Promise<void> {
   const client = agent('127.0.44.3', 'client', [
     '-enable-local-script-checks',
     '-enable-script-checks',
-    ...(isBefore050 ? [] : ['-hcl=docker { register = true }']),
+    '-hcl=docker { register = true }',
   ])
-  await (isBefore050 ? client.start() : startAndCrashContainer(client, './engine.sock'))
+  await startAndCrashContainer(client, './engine.sock')
   await client.put('/v1/agent/service/register', {
     ID: 'web-1',
     Name: 'web',
@@ -370,20 +346,18 @@ async function recordClient(): Promise<void> {
   }
   await client.put('/v1/agent/check/update/ttl', { Status: 'warning', Output: 'so so' })
   await client.put('/v1/agent/service/maintenance/web-1?enable=true&reason=new%20disks')
-  if (!isBefore040) {
-    const Ports = [
-      { Name: 'http', Port: 8080, Default: true },
-      { Name: 'grpc', Port: 9090 },
-    ]
-    await client.put('/v1/agent/service/register', { Name: 'api', Ports })
-    const Proxy = { Upstreams: [{ DestinationName: 'db', LocalBindPort: 9191 }] }
-    await client.put('/v1/agent/service/register', {
-      Name: 'cart',
-      Port: 81,
-      Connect: { SidecarService: { Proxy } },
-    })
-  }
-  if (!isBefore060) await writePendingRemovals(client)
+  const Ports = [
+    { Name: 'http', Port: 8080, Default: true },
+    { Name: 'grpc', Port: 9090 },
+  ]
+  await client.put('/v1/agent/service/register', { Name: 'api', Ports })
+  const Proxy = { Upstreams: [{ DestinationName: 'db', LocalBindPort: 9191 }] }
+  await client.put('/v1/agent/service/register', {
+    Name: 'cart',
+    Port: 81,
+    Connect: { SidecarService: { Proxy } },
+  })
+  await writePendingRemovals(client)
   const answers = {
     services: await client.get('/v1/agent/services'),
     checks: await client.get('/v1/agent/checks'),
@@ -393,30 +367,35 @@ async function recordClient(): Promise<void> {
   pack('client')
 }
 
-/** Since 0.4.0, a client saves its cache. */
 async function recordCache(): Promise<void> {
   const server = agent('127.0.44.5', 'of-cache', ['-server', '-bootstrap-expect=1'])
   const client = agent('127.0.44.6', 'cached', [`-retry-join=${server.host}`])
   await Promise.all([server.start(), client.start()])
   await eventually('it leads', () => server.put('/v1/kv/first', '1'))
   await writeCatalog(server)
-  const targets = ['health/service/db', 'catalog/service/db', 'catalog/node/outside', 'catalog/services']
-  const subjects = ['service:db', 'node:outside', 'services:']
-  if (!isBefore050) {
-    // Without servers, it answers for its own services from their registrations and the saved overrides.
-    await client.put('/v1/agent/service/register', { Name: 'own', Port: 80 })
-    const override = { Node: client.name, ServiceID: 'own', Maintenance: 'disks' }
-    await eventually('its service is overridden', () => server.put('/v1/catalog/override', override))
-    targets.push('health/checks/own')
-    subjects.push(`reply:/v1/catalog/overrides?node=${client.name}`)
-  }
+  const targets = [
+    'health/service/db',
+    'catalog/service/db',
+    'catalog/node/outside',
+    'catalog/services',
+    'health/checks/own',
+  ]
+  const subjects = [
+    'service:db',
+    'node:outside',
+    'services:',
+    `reply:/v1/catalog/overrides?node=${client.name}`,
+  ]
+  // Without servers, it answers for its own services from their registrations and the saved overrides.
+  await client.put('/v1/agent/service/register', { Name: 'own', Port: 80 })
+  const override = { Node: client.name, ServiceID: 'own', Maintenance: 'disks' }
+  await eventually('its service is overridden', () => server.put('/v1/catalog/override', override))
   const answers: Record<string, unknown> = {}
   const file = join(client.dataDir, 'cache.jsonl')
   await eventually('the cache is saved', async () => {
     for (const each of targets) answers[`/v1/${each}?stale`] = await client.get(`/v1/${each}?stale`)
     const text = readFileSync(file, 'utf8')
-    const isOverridden =
-      isBefore050 || [text, JSON.stringify(answers)].every((each) => each.includes('disks'))
+    const isOverridden = [text, JSON.stringify(answers)].every((each) => each.includes('disks'))
     return isOverridden && subjects.every((subject) => text.includes(`"${subject}"`))
   })
   writeJson('cached.json', answers)
@@ -428,11 +407,11 @@ async function recordLocalFiles(): Promise<void> {
   const alone = ['-server', '-bootstrap-expect=1']
   const far = agent('127.0.44.8', 'far', [...alone, '-datacenter=dc2'])
   const flags = [...alone, ...accessFlags, '-grpc-port=8502', `-retry-join-wan=${far.host}`]
-  const server = agent('127.0.44.9', 'local-files', isBefore070 ? flags : [...flags, taggedService])
+  const server = agent('127.0.44.9', 'local-files', [...flags, taggedService])
   await far.start()
   await server.start()
   await writeLocalFiles(server)
-  await (isBefore070 ? writeConfirmedRemoval(server) : writeTagsAndExpiry(server))
+  await writeTagsAndExpiry(server)
   await server.kill()
   pack('local-files')
 }
@@ -461,6 +440,7 @@ async function recordPeerings(): Promise<void> {
   const all = [acceptor, dialer, client]
   for (const each of all) await each.start()
   writeJson('unused-token.json', { PeeringToken: await writePeerings({ acceptor, dialer }) })
+  if (hasLevel10) await writePeeredLevel10(dialer)
   writeJson('importing-host.json', await sharedNameAnswers(client))
   for (const server of [acceptor, dialer]) {
     writeJson(`${server.name}.json`, await peeredAnswers({ acceptor, dialer }, server))
@@ -483,15 +463,13 @@ async function recordPorts(): Promise<void> {
 // The log in this folder comes from `record-log.ts`.
 mkdirSync(target, { recursive: true })
 try {
-  if (!isBefore0100) {
-    await recordPeerings()
-    await recordPorts()
-  }
-  if (!isBefore090) await recordNamespaces()
+  await recordPeerings()
+  await recordPorts()
+  await recordNamespaces()
   await recordServers()
   await recordClient()
-  if (!isBefore040) await recordCache()
-  if (!isBefore060) await recordLocalFiles()
+  await recordCache()
+  await recordLocalFiles()
 } finally {
   receiver.stop()
   await Promise.all(agents.map((each) => each.kill()))
