@@ -349,8 +349,7 @@ export const mutations: Readonly<Record<string, Mutation>> = {
     file: 'src/features/cache/server/host-stream.ts',
     find: `offerMs = confirmMs }: Opening`,
     replace: `offerMs = 2_800 }: Opening`,
-    effect:
-      'A busy server lengthens the interval for agents of the last release, and for those with strict readers.',
+    effect: 'A busy server lengthens the interval for agents with strict readers.',
   },
   'token-waits-for-interval': {
     file: 'src/features/cache/server/host-stream.ts',

@@ -50,8 +50,8 @@ export function planOf(seed: number, receipts?: number): Plan {
   if (settings.database !== 'none')
     for (const type of ['switch-over', 'freeze-member', 'reload'] as const) mayAdd(type)
   Object.assign(settings, drawLateSettings(dice, settings), receipts && { writeReceipts: receipts })
-  if (settings.oldRelease !== 'none') mayAdd('downgrade')
-  if (settings.oldRelease !== 'none' || settings.holdsFormatLevel) mayAdd('finish-upgrade')
+  if (settings.oldRelease !== 'none')
+    for (const type of ['downgrade', 'finish-upgrade'] as const) mayAdd(type)
   if (settings.servers > 1 && dice.chance(0.4)) mayAdd('slow-link')
   const plan = inNamespace(
     { seed, settings, steps: steps.toSorted((a, b) => a.atMs - b.atMs) },
@@ -74,13 +74,11 @@ export const withBusyServers = (plan: Plan): Plan => ({
   settings: { ...plan.settings, hasBusyServers: true, writeEveryMs: 20_000 },
 })
 
-/** The format levels that a plan may hold are too low for peering. */
 export function withPeers(plan: Plan): Plan {
-  return { ...plan, settings: { ...plan.settings, isPeered: true, holdsFormatLevel: false } }
+  return { ...plan, settings: { ...plan.settings, isPeered: true } }
 }
 
-/** The format levels that a plan may hold are too low for namespaces. */
 export function inNamespace(plan: Plan, namespace: string | undefined): Plan {
   if (!namespace) return plan
-  return { ...plan, settings: { ...plan.settings, namespace, holdsFormatLevel: false } }
+  return { ...plan, settings: { ...plan.settings, namespace } }
 }

@@ -13,11 +13,9 @@ export interface Settings {
   readonly hasSecondDatacenter: boolean
   /** The second datacenter also has a client agent, which stamps writes that belong in the primary. */
   readonly hasWestClient: boolean
-  /** The hosts that start with the last release. */
+  /** The hosts that start with the last release. If a server is among them, all servers hold its format level. */
   readonly oldRelease: 'none' | 'clients' | 'some' | 'all'
-  /** Servers start with this `format_level`. Otherwise they hold the level of the last release if one of them runs it. */
-  readonly holdsFormatLevel: false | 5 | 6
-  /** `limits.write_receipts` on servers that know it. */
+  /** `limits.write_receipts` on the servers. */
   readonly writeReceipts: number | 'default'
   readonly leavesOnTerminate: boolean
   /** Each new server happens to get a higher ID than all before it. */
@@ -67,7 +65,6 @@ export const plainSettings: Settings = {
   hasSecondDatacenter: false,
   hasWestClient: false,
   oldRelease: 'none',
-  holdsFormatLevel: false,
   writeReceipts: 'default',
   leavesOnTerminate: false,
   hasAscendingIds: false,
@@ -124,10 +121,8 @@ export function drawSettings(dice: Dice): Settings {
 
 /** Drawn after the steps, so that a seed keeps those. */
 export function drawLateSettings(dice: Dice, { hasSecondDatacenter }: Settings): Partial<Settings> {
-  const late: Partial<Settings> = {
+  return {
     writeReceipts: dice.chance(0.25) ? dice.pick([2, 8, 8, 32]) : 'default',
-    holdsFormatLevel: dice.chance(0.1) && 5,
     hasWestClient: dice.chance(0.6) && hasSecondDatacenter,
   }
-  return late.holdsFormatLevel ? { ...late, holdsFormatLevel: dice.pick([5, 6, 6]) } : late
 }

@@ -22,8 +22,7 @@ export async function setUp(run: Run): Promise<void> {
     settings.oldRelease
   ]
   for (const host of old) if (host) host.isOld = true
-  if (settings.holdsFormatLevel) cluster.heldLevel = settings.holdsFormatLevel
-  else if (servers.some(({ isOld }) => isOld)) cluster.heldLevel = lastReleaseLevel
+  if (servers.some(({ isOld }) => isOld)) cluster.heldLevel = lastReleaseLevel
   for (const server of servers) cluster.group.add(server)
   cluster.publishServers()
   run.database.install(clients)

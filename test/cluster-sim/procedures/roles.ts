@@ -1,6 +1,5 @@
 /** A peered datacenter, west, goes through the manual's changes of role. Its peer reports every list of services that it sees. */
 import { expect } from 'vitest'
-import { newestLevel } from '../../../src/base/format-level.ts'
 import { until } from '../host/sample-cluster.ts'
 import { lastRelease, lastReleaseLevel, type Release } from '../host/world.ts'
 import { Agent, ip, type Procedure, type Site } from './site.ts'
@@ -129,13 +128,13 @@ type Step = (federation: Federation) => Promise<unknown>
 
 const upgrade: Step = (all) => all.restart({}, 'current')
 const downgrade: Step = (all) => all.restart({}, lastRelease)
-const releaseLevel: Step = (all) => all.restart({ format_level: newestLevel })
+const endHold: Step = (all) => all.restart({ format_level: undefined })
+const upgradeWithoutHold: Step = (all) => all.restart({ format_level: undefined }, 'current')
 const demote: Step = (all) => all.restart({ primary_datacenter: 'east' })
 const consent: Step = (all) => all.must(all.server, 'PUT config-accept-primary')
 const loseEast: Step = (all) => all.loseEast()
 const promote: Step = (all) => all.restart({ primary_datacenter: 'west' })
 const upgradeAndPromote: Step = (all) => all.restart({ primary_datacenter: 'west' }, 'current')
-const moveToList: Step = (all) => all.must(all.server, 'PUT peering/partner', { Exports: ['news', 'shop'] })
 const withdraw: Step = (all) => all.must(all.server, `DELETE ${entryPath}`)
 const exportShop: Step = (all) => all.must(all.server, 'PUT config', entryOf('shop'))
 
@@ -171,8 +170,10 @@ const secondary: Start = { release: 'current', primary: 'east' }
 const oldPrimary: Start = { release: lastRelease, primary: 'west' }
 const oldSecondary: Start = { release: lastRelease, primary: 'east' }
 const held = { level: lastReleaseLevel }
+/** Data of level 9 does not record whose the entry is. So after a demotion, the entry is a leftover without effect. */
+const unclaimed: Start = { ...oldPrimary, level: 9 }
 
-/** Where a peer sees several lists, the operator has asked for the change, or the last release has made it. */
+/** Where a peer sees several lists, the operator has asked for the change, or has demoted a datacenter at level 9. */
 const cases: Readonly<Record<string, readonly [Start, readonly Step[], ...seen: string[]]>> = {
   'a primary is demoted, consents, and is promoted again': [
     primary,
@@ -201,17 +202,6 @@ const cases: Readonly<Record<string, readonly [Start, readonly Step[], ...seen: 
     [upgrade, demote, consent, loseEast, promote],
     'news shop',
   ],
-  'an old secondary is upgraded, and then loses its primary': [
-    oldSecondary,
-    [hasEntry(true), upgrade, hasEntry(false), loseEast, promote],
-    'news',
-  ],
-  'an old secondary loses its primary, and is upgraded before its promotion': [
-    oldSecondary,
-    [loseEast, upgrade, hasEntry(true), promote, hasEntry(false), exportShop],
-    'news',
-    'news shop',
-  ],
   'an old secondary is upgraded and promoted in one restart': [
     oldSecondary,
     [loseEast, upgradeAndPromote, hasEntry(false)],
@@ -224,31 +214,32 @@ const cases: Readonly<Record<string, readonly [Start, readonly Step[], ...seen: 
   ],
   'a datacenter that the last release has promoted is upgraded and demoted': [
     oldSecondary,
-    [promote, upgrade, demote],
+    [promote, exportShop, upgrade, demote],
     'news',
-    'billing news',
+    'news shop',
   ],
   'a datacenter that the last release has demoted is upgraded and promoted': [
     oldPrimary,
-    [demote, upgrade, hasEntry(true), writeIsRefused, promote, hasEntry(false)],
+    [demote, upgrade, hasEntry(true), writeIsRefused, promote],
     'news shop',
-    'news',
-  ],
-  'a datacenter that the last release has demoted is upgraded and consents': [
-    oldPrimary,
-    [demote, upgrade, consent, hasEntry(false)],
-    'news shop',
-    'news',
   ],
   'a primary at a held level is downgraded, upgraded for good, and demoted': [
     { ...oldPrimary, ...held },
-    [upgrade, downgrade, upgrade, releaseLevel, demote],
+    [upgrade, downgrade, upgrade, endHold, demote],
     'news shop',
   ],
-  "a primary at a held level moves its exports to the peering's list, and is demoted": [
-    { ...primary, ...held },
-    [moveToList, withdraw, demote, releaseLevel],
+  'a primary of level 9 is upgraded and demoted': [unclaimed, [upgradeWithoutHold, demote], 'news shop'],
+  'a datacenter that was demoted at level 9 is upgraded and promoted': [
+    unclaimed,
+    [demote, upgradeWithoutHold, hasEntry(true), writeIsRefused, promote, hasEntry(false)],
     'news shop',
+    'news',
+  ],
+  'a datacenter that was demoted at level 9 rises, is upgraded, and consents': [
+    unclaimed,
+    [demote, endHold, upgrade, consent, hasEntry(false)],
+    'news shop',
+    'news',
   ],
 }
 

@@ -76,7 +76,7 @@ export const starts = {
     expect(await server.json('health/service/web?passing&ns=dev')).toHaveLength(1)
   },
 
-  'an agent or a server of the last release takes the older path': async (site, traffic) => {
+  'an agent or a server of the last release also needs only one sync': async (site, traffic) => {
     const [newer, older] = [
       site.single('s1', 1),
       Object.assign(site.single('s2', 2), { release: lastRelease }),
@@ -86,8 +86,7 @@ export const starts = {
     site.client('newer', 11, [2]).start(withService('web'))
     await site.world.sleep(30_000)
     for (const server of [newer, older]) await untilHealthy(site, server, 'web', 1)
-    for (const host of [ip(10), ip(11)])
-      expect(traffic.of(host)).toEqual(expect.arrayContaining(['node-services', 'inventory']))
+    for (const host of [ip(10), ip(11)]) expect(traffic.of(host)).toEqual(oneSync)
   },
 
   'in a storm, each host syncs once, and sessions and results do not wait': async (site, traffic) => {

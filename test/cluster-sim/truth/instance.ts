@@ -48,9 +48,6 @@ export class Instance {
   requests = 0
   /** What its agent or the catalog may still believe. */
   readonly #beliefs = new Set<Health>(['absent'])
-  /** What a rewind may have revived, and its agent cannot remove. */
-  #leftovers: readonly Health[] = []
-  #wasInMaintenance = false
   readonly #run: Run
   /** Undefined for a TTL check. */
   readonly #probes: ProbeLog | undefined
@@ -97,7 +94,6 @@ export class Instance {
     if (this.#reality.isInMaintenance && change.isInMaintenance === false && !this.#isKnownAtAgent(0))
       this.#beliefs.add('healthy')
     this.#reality = { ...this.#reality, ...change }
-    this.#wasInMaintenance ||= this.#reality.isInMaintenance
     this.#changedMs = this.#run.world.nowMs
     this.update()
   }
@@ -136,12 +132,7 @@ export class Instance {
 
   /** Until its agent has corrected that, the catalog may show it as it ever was. */
   noteRewind(): void {
-    const past = this.fact.since(-Infinity)
-    const { hasAccessControl, hasNarrowAgentTokens, holdsFormatLevel } = this.#run.settings
-    // A state of level 5 does not mark the agent's entries as its own, and a narrow token cannot read them.
-    if (hasAccessControl && hasNarrowAgentTokens && holdsFormatLevel === 5)
-      this.#leftovers = !this.#reality.isRegistered ? past : this.#wasInMaintenance ? ['failing'] : []
-    this.recall(past)
+    this.recall(this.fact.since(-Infinity))
   }
 
   update(): void {
@@ -159,7 +150,6 @@ export class Instance {
     if (beliefs.has('healthy') || beliefs.has('failing'))
       for (const belief of this.#run.disruptions.mayShow(this.definition.host)) beliefs.add(belief)
     if (beliefs.has('healthy') && this.#mayLoseHeartbeats) beliefs.add('failing')
-    for (const belief of this.#leftovers) beliefs.add(belief)
     this.#allowRemoval()
     // A new check is critical until its first result.
     if (beliefs.has('absent') && beliefs.has('healthy')) beliefs.add('failing')

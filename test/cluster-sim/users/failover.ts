@@ -82,6 +82,6 @@ function isOnlyFault({ cluster, disruptions, settings }: Run, { host, askedMs }:
 }
 
 /** Reads need no stamps. */
-function canRetry({ cluster, settings }: Run, { line }: Call): boolean {
-  return line.startsWith('GET') || (cluster.heldLevel !== 5 && settings.writeReceipts === 'default')
+function canRetry({ settings }: Run, { line }: Call): boolean {
+  return line.startsWith('GET') || settings.writeReceipts === 'default'
 }

@@ -6,7 +6,6 @@ import { secrets } from '../../cluster/tokens.ts'
 import type { Undo } from '../../host/world.ts'
 import type { Run } from '../../run.ts'
 import { removalMs, ttlMs } from '../../truth/check.ts'
-import { quietPropagationMs } from '../../truth/disruptions.ts'
 import { Fact, type Proposal } from '../../truth/fact.ts'
 
 export const databaseName = 'orders'
@@ -128,7 +127,6 @@ export class Member {
 
   /** As a failover script does. It looks up the node first. */
   async tagInCatalog(role: Role): Promise<void> {
-    const { cluster, world } = this.#run
     let mayBeLost = false
     await this.#change(role, 'a tool changed it', async () => {
       const host = this.#run.cluster.anyHost()
@@ -138,9 +136,7 @@ export class Member {
       if (!row) return undefined
       // The node of a renamed agent is removed as soon as the servers hear its new name.
       const isOldNode = row.Node !== this.agent.name
-      // Below format level 6, the sync that the previous change causes may overwrite this one.
-      const meetsSync = cluster.heldLevel === 5 && world.nowMs < this.taggedMs + quietPropagationMs
-      mayBeLost = !this.isClusterService && (isOldNode || meetsSync)
+      mayBeLost = !this.isClusterService && isOldNode
       const Service = { Service: databaseName, ...this.#fields(role) }
       const body = { Node: row.Node, Address: row.Address, SkipNodeUpdate: true, Service }
       return host.ask('PUT /v1/catalog/register', { body })
