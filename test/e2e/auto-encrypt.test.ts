@@ -26,7 +26,6 @@ interface Setup {
   readonly hcl?: string
 }
 
-/** Without `verify_server_hostname`, so that the format level decides what the server issues. */
 async function start({ serverProgram = proconsul, clientProgram = proconsul, hcl = '' }: Setup) {
   const shared = `-hcl=tls { internal_rpc { ca_file = "${authority.file}" verify_outgoing = true } } ${hcl}`
   const server = new AgentProcess(`${net}.1`, 'server-1', [
@@ -114,9 +113,8 @@ test('a client of the last release gets a certificate', async () => {
   await eventually('it writes', () => client.put('/v1/kv/colour', 'green'))
 })
 
-test('at format level 3, a server of the last release issues a certificate that is not for HTTPS, and the client says so', async () => {
-  const { client } = await start({ serverProgram: oldRelease(lastRelease), hcl: 'format_level = 3' })
+test('a server of the last release issues a certificate', async () => {
+  const { client } = await start({ serverProgram: oldRelease(lastRelease) })
   await client.start()
-  await says(client, 'not valid for HTTPS; upgrade all servers')
   await eventually('it writes', () => client.put('/v1/kv/colour', 'green'))
 })

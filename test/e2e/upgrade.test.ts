@@ -73,10 +73,12 @@ async function underLoad(action: () => Promise<unknown>): Promise<void> {
   writers.restMs = restMs
 }
 
-/** Calls may fail meanwhile, because a write is only safe to retry from format level 6 on. */
 async function expectEachWriteOnce(change: (applications: Applications) => Promise<void>): Promise<void> {
   const applications = new Applications(client.api, 3)
-  expect(await applications.observe(() => change(applications), 2)).toMatchObject({ duplicates: 0, lost: 0 })
+  expect(await applications.observe(() => change(applications), 2)).toMatchObject({
+    duplicates: 0,
+    lost: 0,
+  })
 }
 
 /** Puts the other release in the place of a server, as a service manager does. */
@@ -190,8 +192,8 @@ async function saveAndRestoreByCommand(agent: AgentProcess): Promise<void> {
   })
 }
 
-/** Writes records of format level 4 under this name. A protected service has lost all instances, and replaces one. */
-async function useFeatures(server: AgentProcess, Name: string): Promise<void> {
+/** The service has lost all instances, and replaces one. */
+async function useProtection(server: AgentProcess, Name: string): Promise<void> {
   const register = (number: number, Status: string): Promise<string> =>
     eventually('the server takes a service of the cluster', async () => {
       const instance = { Name, ID: `${Name}-${number}`, Address: cluster.host(200 + number), Port: 80 }
@@ -210,6 +212,11 @@ async function useFeatures(server: AgentProcess, Name: string): Promise<void> {
     return (await server.get<unknown[]>(`/v1/health/service/${Name}?passing`)).length === 2
   })
   await register(3, 'passing')
+}
+
+/** Writes records of many features under this name. */
+async function useFeatures(server: AgentProcess, Name: string): Promise<void> {
+  await useProtection(server, Name)
   const [{ Node, ServiceID }] = await server.get<[{ Node: string; ServiceID: string }]>(
     `/v1/catalog/service/${Name}`,
   )
@@ -217,6 +224,12 @@ async function useFeatures(server: AgentProcess, Name: string): Promise<void> {
   await server.put(`/v1/kv/${Name}?expire=1h`, 'x')
   await server.put('/v1/config', { Kind: 'service-defaults', Name, Protocol: 'http' })
   await server.put(`/v1/connect/intentions/exact?source=web&destination=${Name}`, { Action: 'deny' })
+  const at = { Node: 'outside', Address: cluster.host(100) }
+  await server.put('/v1/catalog/register', { ...at, Service: { Service: `${Name}-job` } })
+  await server.put('/v1/catalog/deregister?cause=crashed', { Node: at.Node, ServiceID: `${Name}-job` })
+  await server.put('/v1/health/silence', { Service: Name, Reason: 'upgrade', TTL: '1h' })
+  const Listeners = [{ Name: 'web', Port: 8080, Protocol: 'http' }]
+  await server.put('/v1/config', { Kind: 'api-gateway', Name: `${Name}-edge`, Listeners })
   await expectAgreement()
 }
 
@@ -228,20 +241,6 @@ async function expectFeatures(Name: string): Promise<void> {
   expect(await client.get(`/v1/connect/intentions/check?source=web&destination=${Name}`)).toEqual({
     Allowed: false,
   })
-}
-
-/** Writes records that only format level 5 has. The service is gone afterwards. */
-async function useLevel5(server: AgentProcess, Name: string): Promise<void> {
-  const at = { Node: 'outside', Address: cluster.host(100) }
-  await server.put('/v1/catalog/register', { ...at, Service: { Service: `${Name}-job` } })
-  await server.put('/v1/catalog/deregister?cause=crashed', { Node: at.Node, ServiceID: `${Name}-job` })
-  await server.put('/v1/health/silence', { Service: Name, Reason: 'upgrade', TTL: '1h' })
-  const Listeners = [{ Name: 'web', Port: 8080, Protocol: 'http' }]
-  await server.put('/v1/config', { Kind: 'api-gateway', Name: `${Name}-edge`, Listeners })
-  await expectAgreement()
-}
-
-async function expectLevel5(Name: string): Promise<void> {
   const has = async (target: string, fields: object): Promise<void> =>
     expect(await client.get(target)).toContainEqual(expect.objectContaining(fields))
   await has(`/v1/health/history?service=${Name}-job`, { Cause: 'crashed' })
@@ -263,14 +262,6 @@ async function expectNamespace(name: string): Promise<void> {
     const rows = await client.get<{ Checks: unknown[] }[]>(`/ns/${name}/v1/health/service/web?passing`)
     return rows[0]?.Checks.length === 1
   })
-}
-
-/** The statuses of two writes whose records a server below format level 9 could not read. */
-async function tryLevel9(Name: string): Promise<number[]> {
-  return [
-    (await send(client, 'PUT /v1/namespace', { Name, Production: true })).status,
-    (await send(client, 'POST /v1/peering/token', { PeerName: Name })).status,
-  ]
 }
 
 /** Another cluster, which stays on the last release. We accept it in `default`, and dial it from `dialing`. */
@@ -315,18 +306,6 @@ async function expectPeering(): Promise<void> {
   expect(await client.get('/v1/namespace/dialing')).toMatchObject({ Production: true })
 }
 
-async function backupOfNewestLevel(): Promise<Buffer> {
-  const newer = new AgentProcess(cluster.host(20), 'newer', ['-dev'])
-  try {
-    await newer.start()
-    await eventually('it has the newest level', async () => (await levelOf(newer)) === String(newestLevel))
-    await newer.put('/v1/kv/newer', 'x')
-    return await save(newer)
-  } finally {
-    await newer.kill()
-  }
-}
-
 async function replaceClient(program: string): Promise<void> {
   await client.kill()
   client.program = program
@@ -342,17 +321,16 @@ async function reloadWith(settings: object, level: number): Promise<void> {
   })
 }
 
-// The level rises once: at the reload if this release adds none, and otherwise with the last server.
+// The last upgrade has left a hold behind. If this release adds a level, the level rises again with the last server.
 test('a server is upgraded and goes back, then all agents are upgraded and the level rises, without failed requests', async () => {
-  await start({ format_level: newestLevel - 1 })
+  await start({ format_level: lastReleaseLevel - 1 })
+  await expectLevel(lastReleaseLevel - 1)
+  await reloadWith({ format_level: lastReleaseLevel }, lastReleaseLevel)
   const first = await cluster.leader()
   const [second, last] = cluster.servers.filter((server) => server !== first) as [AgentProcess, AgentProcess]
   await replace(first, proconsul)
   await lead(first)
-  await expectLevel(newestLevel - 1)
-  await reloadWith({ format_level: lastReleaseLevel }, lastReleaseLevel)
   await useFeatures(second, 'under-new')
-  await useLevel5(second, 'under-new')
   await useNamespace('under-new')
   await usePeering()
   await saveAndRestore(client)
@@ -371,7 +349,7 @@ test('a server is upgraded and goes back, then all agents are upgraded and the l
   await expectLevel(newestLevel)
   await expectNothingLost()
   await replaceClient(proconsul)
-  await Promise.all([expectFeatures('under-new'), expectLevel5('under-new'), expectFeatures('under-old')])
+  await Promise.all(['under-new', 'under-old'].map(expectFeatures))
   await Promise.all(['under-new', 'under-old'].map(expectNamespace))
   await expectPeering()
 
@@ -379,7 +357,6 @@ test('a server is upgraded and goes back, then all agents are upgraded and the l
   await expectLevel(newestLevel)
   await Promise.all(['under-new', 'under-old'].map(expectNamespace))
   await expectPeering()
-  expect(await tryLevel9('risen')).toEqual([200, 200])
   await expectAgreement()
 })
 
@@ -397,18 +374,15 @@ test(
     await lead(first)
     await saveAndRestore(client, 'format=consul')
     await useFeatures(first, 'under-new')
-    await useLevel5(first, 'under-new')
     await saveAndRestoreByCommand(client)
     await lead(others[0] as AgentProcess)
     await useFeatures(first, 'under-old')
-    await useLevel5(first, 'under-old')
 
     const expectAllWith = async (program: string): Promise<void> => {
       await expectLevel(lastReleaseLevel)
       await expectNothingLost()
       await replaceClient(program)
-      for (const name of ['under-new', 'under-old'])
-        await Promise.all([expectFeatures(name), expectLevel5(name)])
+      await Promise.all(['under-new', 'under-old'].map(expectFeatures))
     }
     for (const server of others) await replace(server, proconsul)
     await expectAllWith(proconsul)
@@ -419,44 +393,5 @@ test(
     await expectAllWith(old)
     await expectNamespace('held')
     await expectPeering()
-  },
-)
-
-test(
-  'a format level that is held down allows going back, also after a backup of the newest level, and rises with the last server',
-  { tags: 'full' },
-  async () => {
-    await start({ format_level: 3 })
-    const [first, second, last] = cluster.servers as [AgentProcess, AgentProcess, AgentProcess]
-    await replace(first, proconsul)
-    await lead(first)
-    await saveAndRestore(client)
-    await replace(first, old)
-
-    configure({ format_level: 4 })
-    for (const server of [first, second]) await replace(server, proconsul)
-    await lead(first)
-    // The conversion has the newest level, so the leader must lower it.
-    await saveAndRestore(client, 'format=consul')
-    await expectLevel(3)
-    await replace(last, proconsul)
-    await expectLevel(4)
-
-    await restore(0, byRequest(client, await backupOfNewestLevel()))
-    await useFeatures(await cluster.leader(), 'shop')
-    await replace(last, old)
-    await expectLevel(4)
-
-    await reloadWith({ format_level: 8 }, 8)
-    await lead(first)
-    expect(await tryLevel9('refused')).toEqual([500, 500])
-    await reloadWith({}, lastReleaseLevel)
-    await useLevel5(first, 'shop')
-    await replace(last, proconsul)
-    await expectLevel(newestLevel)
-    await replace(await cluster.leader(), proconsul)
-    await expectNothingLost()
-    await Promise.all([expectFeatures('shop'), expectLevel5('shop')])
-    expect(await client.get('/v1/kv/newer')).toHaveLength(1)
   },
 )

@@ -1,4 +1,4 @@
-/** Agents that know no namespaces meet policies with blocks. If they failed on one, `down_policy` would allow everything. */
+/** Consul's agents know no namespaces, but meet policies with blocks. If they failed on one, `down_policy` would allow everything. */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -7,35 +7,16 @@ import { ApiClient } from '../../src/api/client/client.ts'
 import { AgentProcess } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
 import { claimNet } from '../support/loopback-net.ts'
-import { oldRelease } from '../support/old-release.ts'
 import { ConsulProcess } from './consul-process.ts'
 
 const net = await claimNet()
 const folder = mkdtempSync(join(tmpdir(), 'proconsul-namespace-policies-'))
 const root = '11111111-2222-3333-4444-555555555555'
-const acl = (more = ''): string =>
-  `-hcl=primary_datacenter = "dc1" acl { enabled = true default_policy = "deny" down_policy = "allow" ${more}
+const acl = `-hcl=primary_datacenter = "dc1" acl { enabled = true default_policy = "deny" down_policy = "allow"
     tokens { master = "${root}" replication = "${root}" default = "${root}" } }`
-const client = (name: string): string[] => [acl(), `-data-dir=${join(folder, name)}`, `-join=${net}.1`]
-const secondary = (name: string, more = ''): string[] => [
-  '-dev',
-  acl(more),
-  `-datacenter=${name}`,
-  `-retry-join-wan=${net}.1`,
-]
 
-const primary = new AgentProcess(`${net}.1`, 'primary', ['-dev', '-accept-consul-agents', acl()])
-const copying = new AgentProcess(
-  `${net}.2`,
-  'old-copying',
-  secondary('east', 'enable_token_replication = true'),
-)
-const ofLastRelease = [
-  copying,
-  new AgentProcess(`${net}.3`, 'old-asking', secondary('west')),
-  new AgentProcess(`${net}.4`, 'old-client', client('old')),
-]
-const older = [...ofLastRelease, new ConsulProcess(`${net}.5`, 'consul-client', client('consul'))]
+const primary = new AgentProcess(`${net}.1`, 'primary', ['-dev', '-accept-consul-agents', acl])
+const consul = new ConsulProcess(`${net}.2`, 'consul-client', [acl, `-data-dir=${folder}`, `-join=${net}.1`])
 
 const policies = {
   hcl: `service "a" { policy = "write" }
@@ -55,22 +36,15 @@ async function tokenWith(...names: readonly string[]): Promise<string> {
 }
 
 beforeAll(async () => {
-  for (const agent of ofLastRelease) agent.program = oldRelease('0.8.0')
   await primary.start()
   await eventually('ACLs are ready', () => primary.get('/v1/acl/token/self'))
   await eventually('it has a namespace', () => primary.put('/v1/namespace', { Name: 'dev' }))
   for (const [Name, Rules] of Object.entries(policies)) await primary.put('/v1/acl/policy', { Name, Rules })
-  await Promise.all(older.map((agent) => agent.start()))
-  for (const agent of older)
-    await eventually('it reaches the primary', () => agent.get('/v1/acl/policies?dc=dc1'))
-  await eventually(
-    'the first copy is complete',
-    async () =>
-      (await copying.get<{ ReplicatedTokenIndex: number }>('/v1/acl/replication')).ReplicatedTokenIndex > 0,
-  )
+  await consul.start()
+  await eventually('it reaches the primary', () => consul.get('/v1/acl/policies'))
 })
 afterAll(async () => {
-  await Promise.all([primary, ...older].map((agent) => agent.kill()))
+  await Promise.all([primary, consul].map((agent) => agent.kill()))
   rmSync(folder, { recursive: true })
 })
 
@@ -86,7 +60,7 @@ async function statuses({ host }: AgentProcess, token: string): Promise<readonly
   return replies.map(({ status }) => status)
 }
 
-test.for([primary, ...older])('$name gives exactly the plain rules', async (agent) => {
+test.for([primary, consul])('$name gives exactly the plain rules', async (agent) => {
   for (const name of Object.keys(policies))
     expect(await statuses(agent, await tokenWith(name)), name).toEqual([200, 403, 403, 403])
   expect(await statuses(agent, await tokenWith('hcl', 'builtin/global-read-only'))).toEqual([
@@ -94,13 +68,7 @@ test.for([primary, ...older])('$name gives exactly the plain rules', async (agen
   ])
 })
 
-test('a secondary of 0.8.0 keeps replicating, and enforces its copies without the primary', async () => {
-  await primary.put('/v1/acl/policy', { Name: 'later', Rules: policies.hcl })
-  const token = await tokenWith('later')
-  await eventually('the token is copied', async () =>
-    JSON.stringify(await copying.get('/v1/acl/tokens')).includes(token),
-  )
-  await primary.kill()
-  expect(await copying.get('/v1/acl/policy/name/later')).toMatchObject({ Rules: policies.hcl })
-  expect(await statuses(copying, token)).toEqual([200, 403, 403, 403])
+test("a new namespace warns of Consul's agent", async () => {
+  const { headers } = await primary.api.request('PUT', '/v1/namespace', { body: '{"Name": "new"}' })
+  expect(headers['x-proconsul-warnings']).toContain('consul-client')
 })

@@ -94,7 +94,7 @@ describe.skipIf(!findProgram('envoy'))('a federation under traffic', () => {
     await bed.restart((host, { client }) => (host === client ? {} : { format_level: lastReleaseLevel }))
   })
 
-  step('raises the format level', async () => {
+  step('ends the hold of the format level', async () => {
     await bed.reload({ format_level: undefined })
     for (const { servers } of bed.sites)
       await eventually('the level has risen', async () =>

@@ -1,4 +1,4 @@
-/** Generated policies, judged by this release, by 0.9.0, and by 0.8.0, which ignores namespace blocks. */
+/** Generated policies, judged by this release and by the last one. A stored policy must keep its meaning. */
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { builtInPolicies } from '../../src/access/built-in.ts'
@@ -10,18 +10,13 @@ import { seededRandom } from '../../src/base/random.ts'
 import { PolicyCompiler } from '../../src/features/acl/tokens/policy-compiler.ts'
 import { authorizerIn, type Authorizer, type Resource } from '../../src/ports/access.ts'
 import { isFull } from '../support/full.ts'
-import { lastRelease, oldSources, type Release } from '../support/old-release.ts'
+import { lastRelease, oldSources } from '../support/old-release.ts'
 
-async function codeOf(
-  release: Release,
-): Promise<{ PolicyCompiler: typeof PolicyCompiler; readPolicy: typeof readPolicy }> {
-  const sources = oldSources(release)
-  return {
-    ...(await import(join(sources, 'src/features/acl/tokens/policy-compiler.ts'))),
-    ...(await import(join(sources, 'src/access/read-policy.ts'))),
-  }
-}
-const [old, withBlocks] = [await codeOf('0.8.0'), await codeOf('0.9.0')]
+const sources = oldSources(lastRelease)
+const old = {
+  ...(await import(join(sources, 'src/features/acl/tokens/policy-compiler.ts'))),
+  ...(await import(join(sources, 'src/access/read-policy.ts'))),
+} as { PolicyCompiler: typeof PolicyCompiler; readPolicy: typeof readPolicy }
 
 const rounds = isFull ? 10_000 : 300
 const random = seededRandom(1)
@@ -99,24 +94,7 @@ const compilers = (['allow', 'deny'] as const).map((policy) => ({
 }))
 
 test.for(compilers)(
-  'rights in default, and shared rights anywhere, are those of 0.8.0: $policy',
-  ({ now, before }) => {
-    const outcomes = new Set<string>()
-    for (let round = 0; round < rounds; round++) {
-      const builtIn = round % 4 === 0 ? [{ ...pick(builtInPolicies), record: undefined }] : []
-      const policies = [aPolicy(), ...some(2, aPolicy), ...builtIn]
-      const [ours, theirs] = [now.compile(policies), before.compile(policies)]
-      const expected = allowed(theirs, [...records, ...shared])
-      expect(allowed(ours, [...records, ...shared]), JSON.stringify(policies)).toBe(expected)
-      expect(allowed(authorizerIn(ours, 'x'), shared), JSON.stringify(policies)).toBe(allowed(theirs, shared))
-      outcomes.add(expected)
-    }
-    expect(outcomes.size).toBeGreaterThan(rounds / 3)
-  },
-)
-
-test.for(compilers)(
-  'a block gives there what its rules give in 0.8.0, and nothing elsewhere: $policy',
+  'a block gives there what its rules give without it, and nothing elsewhere: $policy',
   ({ now, before }) => {
     const nothing = allowed(before.compile([]), records)
     for (let round = 0; round < rounds; round++) {
@@ -131,11 +109,7 @@ test.for(compilers)(
   },
 )
 
-test.for([
-  ['0.8.0', old],
-  ['0.9.0', withBlocks],
-  [lastRelease, await codeOf(lastRelease)],
-] as const)('every policy that %s accepts can still be saved', ([, release]) => {
+test('every policy that the last release accepts can still be saved', () => {
   const isSaved = (read: typeof readPolicy, text: string): boolean => {
     try {
       read(text, 'request')
@@ -145,7 +119,7 @@ test.for([
     }
   }
   const accepted = Array.from({ length: 4 * rounds }, aPolicy).filter(({ rules }) =>
-    isSaved(release.readPolicy, rules),
+    isSaved(old.readPolicy, rules),
   )
   expect(accepted.length).toBeGreaterThan(rounds)
   expect(accepted.filter(({ rules }) => !isSaved(readPolicy, rules))).toEqual([])
@@ -162,52 +136,24 @@ const overlappingPolicies = (): GrantedPolicy[][] =>
   labels.map(([key, label]) => some(2, () => written([[key, label, some(4, aRule)]])))
 
 test.for(compilers)(
-  'no token gains a right over 0.9.0, and only "allow" outside default loses any: $policy',
-  ({ policy, now }) => {
-    const before = new withBlocks.PolicyCompiler(policy, silentLogger)
-    let losses = 0
+  'a token has the same rights in every namespace as in the last release: $policy',
+  ({ now, before }) => {
+    const outcomes = new Set<string>()
     for (let round = 0; round < rounds; round++) {
       const builtIn = round % 4 === 0 ? [{ ...pick(builtInPolicies), record: undefined }] : []
-      const policies = [...overlappingPolicies().flat(), ...some(1, aPolicy), ...builtIn]
+      const overlapping = round % 3 === 0 ? [] : overlappingPolicies().flat()
+      const policies = [...overlapping, aPolicy(), ...some(2, aPolicy), ...builtIn]
       const [ours, theirs] = [now.compile(policies), before.compile(policies)]
       for (const namespace of ['default', 'x', 'xy', 'y']) {
-        const rightsOf = (token: Authorizer): Set<string> => {
+        const rightsOf = (token: Authorizer): string => {
           const there = authorizerIn(token, namespace)
-          return new Set([
-            ...allowed(there, [...records, ...shared]).split(' '),
-            there.allowsAnyRecord?.() ? 'any' : '',
-          ])
+          return allowed(there, [...records, ...shared]) + (there.allowsAnyRecord?.() ? 'any' : '')
         }
-        const [has, had] = [rightsOf(ours), rightsOf(theirs)]
-        const mayLose = policy === 'allow' && namespace !== 'default' && builtIn.length === 0
-        const wrong = mayLose ? has.difference(had) : has.symmetricDifference(had)
-        expect([...wrong], `${namespace} ${JSON.stringify(policies)}`).toEqual([])
-        if (has.size < had.size) losses++
+        const expected = rightsOf(theirs)
+        expect(rightsOf(ours), `${namespace} ${JSON.stringify(policies)}`).toBe(expected)
+        outcomes.add(expected)
       }
     }
-    expect(losses > rounds / 4).toBe(policy === 'allow')
+    expect(outcomes.size).toBeGreaterThan(rounds / 3)
   },
 )
-
-test('where 0.9.0 falls through to "allow", the answer is the one that it gives without the closer blocks', () => {
-  const now = new PolicyCompiler('allow', silentLogger)
-  const before = (['allow', 'deny'] as const).map(
-    (policy) => new withBlocks.PolicyCompiler(policy, silentLogger),
-  )
-  for (let round = 0; round < rounds; round++) {
-    const ranks = overlappingPolicies()
-    const ours = authorizerIn(now.compile(ranks.flat()), 'xy')
-    const pairs = ranks.map((_, at) =>
-      before.map((each) => authorizerIn(each.compile(ranks.slice(at).flat()), 'xy')),
-    )
-    const shown = JSON.stringify(ranks)
-    for (const resource of records)
-      for (const access of ['read', 'list', 'write'] as const)
-        for (const name of ['', 'a', 'ab', 'abc', 'z']) {
-          // A rule has decided if both default policies give the same answer.
-          const answers = pairs.map((pair) => pair.map((each) => each.allows(resource, access, name)))
-          const expected = answers.find(([open, closed]) => open === closed)?.[0] ?? true
-          expect(ours.allows(resource, access, name), `${resource}:${access}:${name} ${shown}`).toBe(expected)
-        }
-  }
-})

@@ -3,10 +3,9 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, expect, onTestFailed, test } from 'vitest'
-import { AgentProcess, proconsul } from '../../support/agent-process.ts'
+import { AgentProcess } from '../../support/agent-process.ts'
 import { eventually } from '../../support/eventually.ts'
 import { claimNet } from '../../support/loopback-net.ts'
-import { oldRelease } from '../../support/old-release.ts'
 import { becomes, conditionsOf, create, dig, send, serving, unknown, unsupported, web } from './world.ts'
 
 const net = await claimNet()
@@ -231,24 +230,10 @@ test('without servers, a restarted agent serves the namespaces on its disk, and 
   await becomes(served, all)
 })
 
-test('a dead host fails everywhere, and a downgraded one everywhere but in default', async () => {
+test('a dead host fails everywhere', async () => {
   await host.kill()
   await becomes(served, none)
   await becomes(() => server.get('/ns/beta/v1/session/list'), [])
-  writeFileSync(file, '{}')
-  host.program = oldRelease('0.8.0')
-  await host.start()
-  await host.put('/v1/agent/check/pass/service:web')
-  await becomes(served, ['10.0.0.1', '', ''])
-  const write = [{ KV: { Verb: 'set', Key: 'k' } }]
-  expect(await send(host, 'PUT /v1/txn?ns=dev', write)).toMatchObject(unsupported)
-  const session = { ServiceChecks: [{ ID: 'service:web', Namespace: 'dev' }] }
-  expect((await send(host, 'PUT /v1/session/create', session)).status).toBe(400)
-  expect((await send(server, 'PUT /v1/namespace', { Name: 'new' })).header('x-proconsul-warnings')).toContain(
-    'another: h.',
-  )
-  await host.kill()
-  host.program = proconsul
 })
 
 test('after a change of the default, earlier registrations stay, and are named', async () => {

@@ -1,10 +1,9 @@
-/** Three servers with HTTP threads, a client agent, and a datacenter of 0.8.0. The tests build on each other. */
+/** Three servers with HTTP threads, a client agent, and a second datacenter. The tests build on each other. */
 import { rmSync, writeFileSync } from 'node:fs'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { AgentProcess, run } from '../../support/agent-process.ts'
 import { eventually } from '../../support/eventually.ts'
 import { claimNet } from '../../support/loopback-net.ts'
-import { oldRelease } from '../../support/old-release.ts'
 import { TestCluster } from '../../support/test-cluster.ts'
 import { becomes, conditionsOf, create, send, unknown, unsupported } from './world.ts'
 
@@ -15,10 +14,9 @@ const names = ['default', 'dev', 'prod']
 const values = (agent: AgentProcess, key = 'a') =>
   Promise.all(names.map(async (name) => (await send(agent, `GET /ns/${name}/v1/kv/${key}?raw`)).text))
 
-async function single(number: number, flags: readonly string[], program?: string) {
+async function single(number: number, flags: readonly string[]) {
   const own = ['-server', '-bootstrap-expect=1', `-data-dir=${cluster.dataDir(number)}`]
   const agent = new AgentProcess(cluster.host(number), `s${number}`, [...own, ...flags])
-  agent.program = program ?? agent.program
   onTestFinished(async () => {
     await agent.kill()
   })
@@ -121,42 +119,17 @@ test('a backup restores all namespaces, here and in a new cluster, but not below
   expect((await run(['snapshot', 'decode', file])).stdout).toContain(
     '{"Type":"KVS","Namespace":"dev","Data":',
   )
-  const [fresh, held] = await Promise.all([
-    single(5, [`-bootstrap-snapshot=${file}`]),
-    single(6, ['-hcl=format_level = 7']),
-  ])
-  expect(await values(fresh)).toEqual(names)
-  expect((await send(held, 'PUT /v1/snapshot', bytes)).text).toContain('format level 8')
-  expect((await send(held, 'PUT /v1/namespace', { Name: 'dev' })).code).toBe('cluster.too-old')
+  expect(await values(await single(5, [`-bootstrap-snapshot=${file}`]))).toEqual(names)
 })
 
-test('a server that is held at level 8 refuses the mark of production, but not its absence', async () => {
-  const held = await single(9, ['-hcl=format_level = 8'])
-  await create(held, 'prod')
-  expect(await send(held, 'PUT /v1/namespace/prod', { Production: true })).toMatchObject({
-    code: 'cluster.too-old',
-    text: expect.stringMatching(/needs format level 9.*upgrade s9/),
-  })
-  expect((await send(held, 'PUT /v1/namespace/prod', { Production: false })).status).toBe(200)
-})
-
-test('each datacenter has its own namespaces, and an older one refuses them', async () => {
-  const wan = `-retry-join-wan=${server.host}`
-  const [west, old] = await Promise.all([
-    single(7, ['-datacenter=west', wan]),
-    single(8, ['-datacenter=old', wan], oldRelease('0.8.0')),
-  ])
+test('each datacenter has its own namespaces', async () => {
+  const west = await single(7, ['-datacenter=west', `-retry-join-wan=${server.host}`])
   await create(west, 'far', 'prod')
   for (const each of cluster.servers)
-    for (const dc of ['west', 'old']) await eventually(dc, () => each.put(`/v1/kv/seen?dc=${dc}`))
+    await eventually('west is reached', () => each.put('/v1/kv/seen?dc=west'))
   await client.put('/ns/far/v1/kv/a?dc=west', 'far')
   expect((await send(west, 'GET /ns/far/v1/kv/a?raw')).text).toBe('far')
   expect(await send(client, 'GET /ns/dev/v1/kv/a?dc=west')).toMatchObject(unknown)
-  expect(await send(client, 'GET /ns/dev/v1/kv/a?dc=old')).toMatchObject(unsupported)
-  expect(await send(client, 'PUT /v1/txn?ns=dev&dc=old', [{ KV: { Verb: 'set', Key: 'a' } }])).toMatchObject(
-    unsupported,
-  )
-  expect(await old.get('/v1/kv/?keys')).toEqual(['seen'])
 
   for (const ns of ['default', 'prod'])
     await west.put(`/v1/catalog/register?ns=${ns}`, {
@@ -166,7 +139,7 @@ test('each datacenter has its own namespaces, and an older one refuses them', as
     })
   await send(client, 'POST /ns/prod/v1/query', {
     Name: 'q',
-    Service: { Service: 'web', Failover: { Datacenters: ['old', 'west'] } },
+    Service: { Service: 'web', Failover: { Datacenters: ['west'] } },
   })
   expect(await client.get('/ns/prod/v1/query/q/execute')).toMatchObject({
     Namespace: 'prod',

@@ -6,7 +6,7 @@ import { afterAll, beforeAll, beforeEach, expect, onTestFailed, test } from 'vit
 import { AgentProcess } from '../../support/agent-process.ts'
 import { eventually } from '../../support/eventually.ts'
 import { claimNet } from '../../support/loopback-net.ts'
-import { oldRelease } from '../../support/old-release.ts'
+import { lastRelease, oldRelease } from '../../support/old-release.ts'
 import { becomes, dig, send } from '../namespaces/world.ts'
 
 const net = await claimNet()
@@ -56,8 +56,7 @@ const ofPeer = () =>
 const everywhere = (address: string) => [address, address, address]
 
 beforeAll(async () => {
-  // It knows nothing of peering. `upgrade.test.ts` has the agents of the last release.
-  older.program = oldRelease('0.9.0')
+  older.program = oldRelease(lastRelease)
   await Promise.all([prod.start(), server.start()])
   await Promise.all([client.start(), older.start()])
   const { PeeringToken } = await eventually('a token', async () => {
