@@ -30,18 +30,13 @@ export interface PortRange {
   readonly max: number
 }
 
-/** Reads two settings of kind `any`, because release 0.3.0 accepted any value. Undefined if they disable the range. */
-export function portRangeOf(
-  prefix: string,
-  ends: Readonly<Record<keyof PortRange, unknown>>,
-  warnings: string[],
-): PortRange | undefined {
-  const [min = 0, max = 0] = [ends.min, ends.max].map((end) => (typeof end === 'object' ? NaN : Number(end)))
+/** Undefined if either end is 0 or less, which disables the range. */
+export function portRangeOf(prefix: string, range: PortRange, { problems }: Resolver): PortRange | undefined {
+  const { min, max } = range
   if (min <= 0 || max <= 0) return undefined
-  if (Number.isInteger(min) && Number.isInteger(max) && min <= max && max <= 65_535) return { min, max }
-  const given = `${JSON.stringify(ends.min)} to ${JSON.stringify(ends.max)}`
-  warnings.push(
-    `${prefix}_min_port and ${prefix}_max_port are not a valid port range (${given}), so none are assigned; use numbers from 1 to 65535, the lower one first`,
-  )
-  return undefined
+  if (min > max)
+    problems.push(
+      `${prefix}_min_port = ${min} is above ${prefix}_max_port = ${max}; lower the first, or raise the second`,
+    )
+  return range
 }

@@ -1,7 +1,5 @@
 /** Warnings about definitions that are accepted but may not do what was intended. */
-import { meshFault } from '../consul-json/proxy-rules.ts'
 import { gatewayKinds, proxyKind } from '../records/proxy.ts'
-import type { ServiceData } from '../records/service.ts'
 import { isAnyAddress } from '../consul-json/service.ts'
 import { labelFault } from '../base/rules/dns-label.ts'
 import { addressFault } from '../base/rules/service-address.ts'
@@ -38,11 +36,6 @@ export function asInFiles<T extends ServiceFields>(service: T, warn: Warn): T {
     )
   }
   return { ...service, Kind: isKnownKind ? Kind : '', Address: isAny ? '' : Address }
-}
-
-export function kindFault(service: ServiceData): string | undefined {
-  const fault = meshFault(service)
-  return fault && `Service "${service.name}" is registered, but CANNOT WORK in the service mesh: ${fault}`
 }
 
 /** `neighbour`: a service without checks in the same file, which the check may be intended for. */

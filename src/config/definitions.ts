@@ -8,7 +8,7 @@ import { failure, RegistryError } from '../base/failure.ts'
 import type { CheckDefinition, ServiceRegistration } from '../ports/local-services.ts'
 import type { Choices } from './choices.ts'
 import { portRangeOf } from './converters.ts'
-import { adviseOnCheck, asInFiles, kindFault } from './definition-advice.ts'
+import { adviseOnCheck, asInFiles } from './definition-advice.ts'
 import type { Resolver } from './resolver.ts'
 import { rule, setting } from './setting.ts'
 import { isObject, spellingOf, type Block } from './values.ts'
@@ -63,19 +63,21 @@ export const definitions = rule(blockSettings, (_, resolver) => resolveDefinitio
 export const sidecarPorts = rule(
   {
     min: setting('ports.sidecar_min_port', {
-      kind: 'any',
+      kind: 'number',
       default: 21_000,
+      max: 65_535,
       help: 'First port that the agent assigns to sidecars without one; 0 assigns none',
       example: '31000',
     }),
     max: setting('ports.sidecar_max_port', {
-      kind: 'any',
+      kind: 'number',
       default: 21_255,
+      max: 65_535,
       help: 'Last port that the agent assigns to sidecars',
       example: '31255',
     }),
   },
-  (ends, { choices }) => portRangeOf('ports.sidecar', ends, choices.warnings),
+  (ends, resolver) => portRangeOf('ports.sidecar', ends, resolver),
   { debug: (range) => ({ ConnectSidecarMinPort: range?.min ?? 0, ConnectSidecarMaxPort: range?.max ?? 0 }) },
 )
 
@@ -187,17 +189,10 @@ function placedCheck(check: CheckDefinition, namespace: string): CheckDefinition
   throw failure('api.bad-request', { reason })
 }
 
-/** Release 0.3.0 accepted any kind, and a `proxy` without values, so these problems are only warnings. */
+/** Consul ignores a `proxy` without values, which tools write for ordinary services too. */
 function readService(block: Block, warn: (warning: string) => void): ServiceRegistration {
   const settings = Object.entries(block).filter(([name, value]) => fold(name) !== 'proxy' || !isVoid(value))
-  const body = asInFiles(decode(Object.fromEntries(settings), readServiceBody), warn)
-  if (body.Kind === '' || body.Proxy || body.Connect?.Native || body.Connect?.SidecarService)
-    return serviceRegistration(body)
-  const registration = serviceRegistration({ ...body, Kind: '' })
-  const service = { ...registration.service, kind: body.Kind }
-  const fault = kindFault(service)
-  if (fault) warn(fault)
-  return { ...registration, service }
+  return serviceRegistration(asInFiles(decode(Object.fromEntries(settings), readServiceBody), warn))
 }
 
 interface Source {

@@ -136,24 +136,21 @@ export const grpcTlsSettings = block('grpc', {
 const hasOlderVerifyIncoming = ({ choices }: Resolver): boolean =>
   choices.writtenAs('verify_incoming') !== undefined
 
-/** For an open gRPC port with TLS. Release 0.5.0 did not exempt it, and its users may rely on that. */
+/** For an open gRPC port with TLS, whose operator may not expect the exemption. */
 export function warnOfGrpcExemption(resolver: Resolver): void {
   const isDecided = resolver.given(grpcTlsSettings.verify_incoming) !== undefined
   if (isDecided || !hasOlderVerifyIncoming(resolver) || !resolver.get(defaults.verify_incoming)) return
   resolver.warnings.push(
     'ports.grpc_tls accepts clients WITHOUT a certificate, because verify_incoming at the top level exempts it, as in ' +
-      'Consul. Set tls.grpc.verify_incoming to true to require one, as release 0.5.0 did, or to false to confirm this',
+      'Consul. Set tls.grpc.verify_incoming to true to require one, or to false to confirm this',
   )
 }
 
 export const grpcRules = (resolver: Resolver): TlsRules => resolveRules(resolver, grpcTlsSettings, defaults)
 
 export const useAutoCert = setting('tls.grpc.use_auto_cert', {
-  kind: 'any',
-  default: false,
-  help: 'Use the auto_encrypt certificate on the gRPC port, unless cert_file is set: `true` or `false`',
-  example: 'true',
-  convert: (value): boolean => value === true || value === 'true',
+  kind: 'boolean',
+  help: 'Use the auto_encrypt certificate on the gRPC port, unless cert_file is set',
 })
 
 const https = rule({ defaults, httpsBlock }, (_, resolver) => resolveRules(resolver, httpsBlock, defaults), {

@@ -102,18 +102,6 @@ test('a sidecar in a file follows the rules of files, and the keys in its config
   })
 })
 
-test.each([
-  ['service { name = "a", kind = "connect-proxy" }', 'CANNOT WORK'],
-  ['service { name = "a", kind = "mesh-gateway", proxy { upstreams = [{}], other = "" } }', 'CANNOT WORK'],
-  ['ports { sidecar_min_port = 30000 }', 'are not a valid port range (30000 to 21255)'],
-  ['ports { expose_max_port = "many" }', 'are not a valid port range (21500 to "many")'],
-])('%s started with release 0.3.0, so it is only a warning', (content, warning) => {
-  expect(loadFile('old.hcl', content)).toMatchObject({
-    problems: [],
-    warnings: [expect.stringContaining(warning)],
-  })
-})
-
 test('a proxy that an agent cannot serve keeps it from starting', () => {
   const content = 'service { name = "a", connect { sidecar_service { proxy { mode = "transparent" } } } }'
   expect(loadFile('transparent.hcl', content).problems).toEqual([])

@@ -374,11 +374,6 @@ test('settings of the service mesh are known', () => {
   expect([problems, warnings]).toEqual([[], []])
 })
 
-test('an unknown default for intentions is a warning, because release 0.3.0 started with it', () => {
-  const { problems, warnings } = load('default_intention_policy = "Deny"')
-  expect([problems, warnings]).toEqual([[], [expect.stringContaining('it is treated as "deny"')]])
-})
-
 describe('when it is read again', () => {
   test('a reload only applies reloadable settings, and lists the others', () => {
     const before = load('datacenter = "dc1" node_meta { a = "1" } ports { http = 1 }')

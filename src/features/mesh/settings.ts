@@ -1,6 +1,5 @@
-/** The `connect` block. Release 0.3.0 accepted any value here, so an invalid value is only a warning. */
+/** The `connect` block. */
 import { Secret } from '../../base/secret.ts'
-import { parseFlag } from '../../base/syntax/parse-flag.ts'
 import type { AgentConfig } from '../../config/config.ts'
 import { featureSettings, settingsOf } from '../../config/feature-settings.ts'
 import { setting } from '../../config/setting.ts'
@@ -11,31 +10,22 @@ export const meshSettings = featureSettings({
   title: 'Service mesh',
   fields: {
     enabled: setting('connect.enabled', {
-      kind: 'any',
+      kind: 'boolean',
       default: true,
-      help: 'Whether the service mesh is enabled: `true` or `false`. If not, the certificate and intention endpoints return an error',
-      example: 'false',
+      help: 'Whether the service mesh is enabled. If not, the certificate and intention endpoints return an error',
       debug: 'ConnectEnabled',
-      convert(value, { warnings }, key): boolean {
-        const isOn = typeof value === 'object' ? undefined : parseFlag(String(value as string))
-        if (isOn === undefined)
-          warnings.push(
-            `${key} = ${JSON.stringify(value)}: expected true or false; the service mesh stays enabled`,
-          )
-        return isOn ?? true
-      },
     }),
     caProvider: setting('connect.ca_provider', {
-      kind: 'any',
+      kind: 'text',
       default: 'consul',
       help: 'The CA provider that signs service certificates: `consul`, the built-in CA, or `vault`. Applies only to a new cluster',
       example: '"consul"',
       debug: 'ConnectCAProvider',
-      convert(value, { warnings }, key): string {
-        const provider = typeof value === 'string' ? value : JSON.stringify(value)
+      // Consul has further providers, and its files must start.
+      convert(provider, { warnings }, key): string {
         if (provider !== 'consul' && provider !== 'vault')
           warnings.push(
-            `${key} = ${JSON.stringify(value)} is not supported: this server will NOT create a CA, and ` +
+            `${key} = ${JSON.stringify(provider)} is not supported: this server will NOT create a CA, and ` +
               'services get NO certificates until there is one. To use the built-in CA, remove the setting',
           )
         return provider
@@ -46,10 +36,11 @@ export const meshSettings = featureSettings({
       kind: 'any',
       help: 'The initial CA configuration, such as `leaf_cert_ttl`. Change it later with `connect ca set-config`',
       example: '{ leaf_cert_ttl = "24h" }',
-      convert: (value): Secret =>
-        new Secret(
-          JSON.stringify(blocksOf(value ?? [])?.reduce((all, one) => ({ ...all, ...one }), {}) ?? value),
-        ),
+      convert(value, { problems }, key): Secret {
+        const blocks = blocksOf(value ?? [])
+        if (!blocks) problems.push(`${key}: expected a block, such as { leaf_cert_ttl = "24h" }`)
+        return new Secret(JSON.stringify(Object.assign({}, ...(blocks ?? []))))
+      },
     }),
     credentialDirs: setting('connect.ca_credential_dirs', {
       kind: 'list',

@@ -1,4 +1,3 @@
-import { parseFlag } from '../../base/syntax/parse-flag.ts'
 import { oneAddress } from '../../config/addresses.ts'
 import { featureSettings } from '../../config/feature-settings.ts'
 import { setting } from '../../config/setting.ts'
@@ -10,19 +9,11 @@ export const peeringSettings = featureSettings({
   title: 'Peering',
   fields: {
     isEnabled: setting('peering.enabled', {
-      kind: 'any',
-      defaultMeans: 'true',
+      kind: 'boolean',
+      default: true,
       help: 'If false, a server refuses tokens and `establish`, and neither listens for peers nor dials them. Imports stay',
-      example: 'false',
       debug: 'PeeringEnabled',
       only: 'servers',
-      // Release 0.9.0 accepted any value here, and its configurations must still start.
-      convert(value, { warnings }, key): boolean {
-        const isEnabled = parseFlag(typeof value === 'string' ? value : JSON.stringify(value ?? true))
-        if (isEnabled === undefined)
-          warnings.push(`${key}: ${JSON.stringify(value)} is neither true nor false, so peering is disabled`)
-        return isEnabled ?? false
-      },
     }),
     host: setting('addresses.peering', {
       kind: 'text',

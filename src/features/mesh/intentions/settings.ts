@@ -1,4 +1,5 @@
 import type { AgentConfig } from '../../../config/config.ts'
+import { oneOf } from '../../../config/converters.ts'
 import { featureSettings, settingsOf } from '../../../config/feature-settings.ts'
 import { setting } from '../../../config/setting.ts'
 import type { DefaultPolicy } from './intention.ts'
@@ -8,20 +9,13 @@ export const intentionSettings = featureSettings({
   title: 'Intentions',
   fields: {
     defaultPolicy: setting('default_intention_policy', {
-      // Release 0.3.0 accepted any value here.
-      kind: 'any',
+      kind: 'text',
       defaultMeans: "deny if acl.default_policy is deny and enforced, otherwise the servers' default",
       help: 'Whether a call that no intention covers is allowed: `allow` or `deny`',
       example: '"deny"',
       debug: 'DefaultIntentionPolicy',
-      convert(value, { warnings }, key): DefaultPolicy | '' {
-        if (value === undefined) return ''
-        if (value === '' || value === 'allow' || value === 'deny') return value
-        warnings.push(
-          `${key} = ${JSON.stringify(value)}: expected "allow" or "deny"; it is treated as "deny"`,
-        )
-        return 'deny'
-      },
+      convert: (text, resolver, key): DefaultPolicy | '' =>
+        text === undefined ? '' : oneOf(['allow', 'deny'])(text, resolver, key),
     }),
   },
 })

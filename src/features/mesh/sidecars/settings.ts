@@ -10,19 +10,21 @@ export const sidecarSettings = featureSettings({
     exposePorts: rule(
       {
         min: setting('ports.expose_min_port', {
-          kind: 'any',
+          kind: 'number',
           default: 21_500,
+          max: 65_535,
           help: "First port at which a proxy exposes its service's checks; 0 disables this",
           example: '31500',
         }),
         max: setting('ports.expose_max_port', {
-          kind: 'any',
+          kind: 'number',
           default: 21_755,
+          max: 65_535,
           help: "Last port at which a proxy exposes its service's checks",
           example: '31755',
         }),
       },
-      (ends, { choices }) => portRangeOf('ports.expose', ends, choices.warnings),
+      (ends, resolver) => portRangeOf('ports.expose', ends, resolver),
       { debug: (range) => ({ ExposeMinPort: range?.min ?? 0, ExposeMaxPort: range?.max ?? 0 }) },
     ),
   },

@@ -1,4 +1,4 @@
-/** The gRPC ports. Release 0.3.0 accepted any value in these settings, so an invalid value logs a warning and opens no port. */
+/** The gRPC ports. An invalid value is an error, but a port that lacks an address or a certificate only stays closed. */
 import { formatAddress } from '../../../base/net/address.ts'
 import { isLoopback } from '../../../base/dial/loopback.ts'
 import { isSocket, readAddresses, noteListenerGaps } from '../../../config/addresses.ts'
@@ -31,6 +31,7 @@ const plain = {
   port: setting('ports.grpc', {
     kind: 'number',
     default: -1,
+    max: 65_535,
     inDev: 8502,
     flag: 'grpc-port',
     value: 'PORT',
@@ -38,7 +39,7 @@ const plain = {
     example: '8502',
   }),
   addresses: setting('addresses.grpc', {
-    kind: 'any',
+    kind: 'text',
     defaultMeans: 'client_addr',
     help: 'Addresses and Unix domain sockets for ports.grpc',
     example: '"127.0.0.1"',
@@ -49,6 +50,7 @@ const secure = {
   port: setting('ports.grpc_tls', {
     kind: 'number',
     default: -1,
+    max: 65_535,
     inDev: 8503,
     flag: 'grpc-tls-port',
     value: 'PORT',
@@ -56,21 +58,14 @@ const secure = {
     example: '8503',
   }),
   addresses: setting('addresses.grpc_tls', {
-    kind: 'any',
+    kind: 'text',
     defaultMeans: 'client_addr',
     help: 'Addresses and Unix domain sockets for ports.grpc_tls',
     example: '"127.0.0.1"',
   }),
 }
 
-const tls = rule({ grpcTlsSettings }, (_, resolver): TlsRules | undefined => {
-  const { problems, warnings } = resolver
-  const known = problems.length
-  const rules = grpcRules(resolver)
-  const found = problems.splice(known)
-  warnings.push(...found.map((problem) => `${problem}; ports.grpc_tls stays closed`))
-  return found.length === 0 ? rules : undefined
-})
+const tls = rule({ grpcTlsSettings }, (_, resolver) => grpcRules(resolver))
 
 export const xdsSettings = featureSettings({
   name: 'xds',
@@ -97,7 +92,7 @@ function grpcTls(config: AgentConfig): GrpcTls | undefined {
     secure: { port },
   } = settingsOf(config, xdsSettings)
   if (port < 0) return undefined
-  return { rules: rules && missingIn(rules, isIssued) === undefined ? rules : undefined, isIssued }
+  return { rules: missingIn(rules, isIssued) === undefined ? rules : undefined, isIssued }
 }
 
 function missingIn(rules: TlsRules, isIssued: boolean): string | undefined {
@@ -110,24 +105,29 @@ function missingIn(rules: TlsRules, isIssued: boolean): string | undefined {
 }
 
 function portOf(
-  settings: { readonly port: Setting<'number', number>; readonly addresses: Setting<'any'> },
+  settings: {
+    readonly port: Setting<'number', number>
+    readonly addresses: Setting<'text', string | undefined>
+  },
   resolver: Resolver,
 ): GrpcPort {
   const port = resolver.get(settings.port)
   if (port <= 0) return disabled
-  const closed = (problem: string): GrpcPort => {
-    resolver.warnings.push(`${problem}; the port stays closed, and Envoy gets NO configuration there`)
+  const { key } = settings.addresses
+  const text = resolver.get(settings.addresses) ?? ''
+  const found = readAddresses(text, resolver.host)
+  if ('problem' in found) {
+    resolver.problems.push(`${key}: ${found.problem}`)
     return disabled
   }
-  if (port > 65_535 || !Number.isInteger(port))
-    return closed(`${settings.port.key} cannot be ${port}. Must be between 1 and 65535`)
-  const text = resolver.given(settings.addresses) ?? ''
-  if (typeof text !== 'string') return closed(`${settings.addresses.key}: expected a string`)
-  const found = readAddresses(text, resolver.host)
-  if ('problem' in found) return closed(`${settings.addresses.key}: ${found.problem}`)
   const all = text === '' ? resolver.get(clientListeners).filter((each) => !isSocket(each)) : found.ips
-  if (all.length === 0) return closed(`${settings.addresses.key} has no address of this host`)
-  noteListenerGaps({ ...found, template: text }, resolver, settings.addresses.key)
+  if (all.length === 0) {
+    resolver.warnings.push(
+      `${key} has no address of this host; the port stays closed, and Envoy gets NO configuration there`,
+    )
+    return disabled
+  }
+  noteListenerGaps({ ...found, template: text }, resolver, key)
   const files = all.filter(isSocket).map((socket) => socket.replace(/^unix:(\/\/)?/, ''))
   return { port, hosts: all.filter((each) => !isSocket(each)), files }
 }
@@ -135,7 +135,7 @@ function portOf(
 function securePort(resolver: Resolver): GrpcPort {
   const port = portOf(secure, resolver)
   const rules = resolver.get(tls)
-  if (port.port < 0 || !rules) return disabled
+  if (port.port < 0) return disabled
   const isIssued = resolver.get(useAutoCert) && resolver.get(tlsSettings.autoEncrypt).tls
   const missing = missingIn(rules, isIssued)
   if (missing === undefined) {
@@ -167,7 +167,7 @@ function openPorts(config: AgentConfig): string[] {
 /** Proxies get their private keys through these ports. */
 export function exposureOf(config: AgentConfig): string[] {
   const values = settingsOf(config, xdsSettings)
-  const ports = values.tls?.verifyIncoming ? [values.plain] : [values.plain, values.secure]
+  const ports = values.tls.verifyIncoming ? [values.plain] : [values.plain, values.secure]
   const open = ports.flatMap(({ port, hosts }) =>
     hosts.filter((host) => !isLoopback(host)).map((host) => formatAddress({ host, port })),
   )

@@ -38,13 +38,10 @@ test('a port that other hosts can use without a token is named as a danger', () 
 })
 
 test.each([
-  ['ports { grpc = 70000 }', 'ports.grpc cannot be 70000'],
-  ['ports { grpc = 8502 } addresses { grpc = "nowhere" }', 'invalid ip address: nowhere'],
-  ['ports { grpc = 8502 } addresses { grpc = 7 }', 'addresses.grpc: expected a string'],
+  ['ports { grpc = 8502 } client_addr = "unix:///run/x.sock"', 'addresses.grpc has no address of this host'],
   ['ports { grpc_tls = 8503 }', 'there is no certificate'],
   [`ports { grpc_tls = 8503 } ${pair} tls { grpc { verify_incoming = true } }`, 'needs ca_file'],
-  [`ports { grpc_tls = 8503 } ${pair} tls { grpc { tls_min_version = "9" } }`, 'invalid TLS version'],
-])('%s started with 0.3.0, so it warns and opens nothing', (text, warning) => {
+])('%s warns, and opens nothing', (text, warning) => {
   expect(read(text)).toMatchObject({
     plain: { port: -1 },
     secure: { port: -1 },
