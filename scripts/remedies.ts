@@ -94,7 +94,7 @@ export const remedies: Readonly<Record<FailureCode, string>> = {
   'mesh.sign-rate':
     'Agents retry automatically. If the error persists, raise `CSRMaxPerSecond` in the [CA configuration](mesh/certificates.md#configuration).',
   'mesh.needs-proof':
-    '[Upgrade](upgrading.md) the requesting agent, which cannot get certificates from [Vault](mesh/vault.md).',
+    'Send a signing request, which [Vault](mesh/vault.md) requires. Agents do that by themselves.',
   'service.id-ambiguous':
     'Give each instance and check its own ID, or send the request from its host. See [which instance a request reaches](hosts-without-an-agent.md#which-instance-a-request-reaches).',
   'service.id-taken':

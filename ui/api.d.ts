@@ -7000,7 +7000,7 @@ export interface Peering {
   PeerServerAddresses?: string[]
   /** The plain service names that this peer answers, in lower case. */
   SharedNames: string[]
-  /** Those of `SharedNames` that also appear in the lists of services and checks. They need format level 10. */
+  /** Those of `SharedNames` that also appear in the lists of services and checks. */
   ListedNames: string[]
   /** The services that this peering exports by its own list, or `*` for all. */
   Exports: string[]
@@ -7043,7 +7043,7 @@ export interface EstablishPeeringRequest {
 export interface PeeringLists {
   /** The plain service names that this peer answers, in lower case. */
   SharedNames?: string[]
-  /** Those of `SharedNames` that also appear in the lists of services and checks. They need format level 10. */
+  /** Those of `SharedNames` that also appear in the lists of services and checks. */
   ListedNames?: string[]
   /** The services that this peering exports by its own list, or `*` for all. */
   Exports?: string[]

@@ -246,7 +246,7 @@ export const failures = {
   'mesh.sign-rate': { status: 429, say: () => 'Rate limit reached, try again later' },
   'mesh.needs-proof': {
     status: 400,
-    say: () => 'Vault signs only requests that prove possession of their key; upgrade the requesting agent',
+    say: () => 'Vault signs only requests that prove possession of their key; send a CSR',
   },
   'link.timeout': {
     status: 500,

@@ -12,7 +12,7 @@ export const loopback = '127.0.0.1'
 
 const quoted = JSON.stringify
 
-/** For the catalog. A `Kind` alone passes, because 0.3.0 agents send nothing else. */
+/** For the catalog. A `Kind` alone passes, because agents may have saved such a registration, and must sync it. */
 export function refuseBadProxy(service: ServiceData): void {
   const reason = service.proxy || service.connect ? meshFault(service) : undefined
   if (reason !== undefined) throw failure('api.failed', { reason })

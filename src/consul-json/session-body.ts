@@ -6,7 +6,7 @@ import { failure } from '../base/failure.ts'
 import type { SessionData } from '../state/records.ts'
 import { decodeBody, list, object, optional, text, type Reader, onlyDefault } from '../records/decode.ts'
 
-/** Only an older agent passes on another name than `default`, and the session would depend on a namesake of its check. */
+/** Consul's agents pass on any name here, and the session would depend on a namesake of its check in `default`. */
 const checkNamespace: Reader<string> = (value, at) => onlyDefault(value, at) ?? text(value, at)
 
 export interface SessionBody extends Omit<SessionData, 'id' | 'node' | 'behavior'> {

@@ -31,7 +31,7 @@ export const key = record({
   session: field('Session', textOrNone, { empty: 'omitted' }),
   /** When `session` locked it, in seconds since 1970. Missing if unknown, because versions were not kept at that time. */
   lockedAt: optional(internal(count)),
-  /** The leader deletes the key if nobody writes it for this long. Needs format level 4. */
+  /** The leader deletes the key if nobody writes it for this long. */
   expireMs: optional(internal(count)),
   /** With `expireMs`: the log index of the last write, even of an identical one. */
   renewedAt: optional(internal(count)),

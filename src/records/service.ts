@@ -53,7 +53,6 @@ export const serviceFields = {
   address: field('Address', text),
   /** For a service with named ports, the default one. */
   port: field('Port', port),
-  /** Needs format level 4. */
   ports: optional(field('Ports', list(namedPort))),
   /** A Unix socket on its node that the service listens on instead of a port. */
   socketPath: optional(field('SocketPath', text)),
@@ -63,10 +62,10 @@ export const serviceFields = {
   meta: field('Meta', labels),
   weights: field('Weights', weights),
   enableTagOverride: field('EnableTagOverride', flag),
-  /** These two need format level 4. `proxy` is absent for a gateway without settings, and `connect` unless it is native. */
+  /** `proxy` is absent for a gateway without settings, and `connect` unless it is native. */
   proxy: optional(field('Proxy', unlessZero(serviceProxy))),
   connect: optional(field('Connect', unlessZero(serviceConnect))),
-  /** From format level 6: the node's agent has written it, so its inventory may remove it. */
+  /** The node's agent has written it, so its inventory may remove it. */
   isOwned: optional(internal(flag)),
   asSent,
 }

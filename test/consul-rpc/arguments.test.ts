@@ -2,7 +2,6 @@
 import { beforeEach, expect, test } from 'vitest'
 import { exactly } from '../../src/server/consul-requests.ts'
 import { Cancellation } from '../../src/base/cancellation.ts'
-import { newestLevel } from '../../src/base/format-level.ts'
 import { silentLogger } from '../../src/base/logger.ts'
 import { Reader } from '../../src/base/msgpack/reader.ts'
 import { answerWith } from '../../src/consul-rpc/answer.ts'
@@ -35,7 +34,6 @@ const local = { Node: 'app-1', Address: '10.1.0.5' }
 
 beforeEach(async () => {
   world = registryWorld()
-  await world.registry.write({ type: 'raise-format-level', level: newestLevel })
   warnings = []
   answer = answerWith(methods, exactly(world.api), {
     ...silentLogger,
@@ -130,17 +128,6 @@ test('a service keeps its named ports, and its agent reads back what it sent', a
     NodeServices: { Services: { api: { Port: 0, Ports } } },
   })
   expect(warnings).toEqual([])
-})
-
-test('below format level 4 it gets the default port, and its agent sees that the others are missing', async () => {
-  world = registryWorld()
-  await world.registry.write({ type: 'raise-format-level', level: 3 })
-  answer = answerWith(methods, exactly(world.api), silentLogger)
-  const Ports = [{ Name: 'http', Port: 8080, Default: true }]
-  await call('Catalog.Register', { ...local, Service: { ID: 'api', Service: 'api', Port: 0, Ports } })
-  const { result } = await call('Catalog.NodeServices', { Node: 'app-1' })
-  expect(result).toMatchObject({ NodeServices: { Services: { api: { Port: 8080 } } } })
-  expect(result).not.toHaveProperty('NodeServices.Services.api.Ports')
 })
 
 test('the topology of a service outside the mesh is empty', async () => {

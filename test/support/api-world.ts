@@ -116,11 +116,11 @@ export interface RegistryWorld {
 
 /** The API of the replicated registry on one server, without sockets. Values have at most 1 000 bytes. */
 export function registryWorld(
-  { answerBytesMax, ...settings }: Partial<ApiConfig> & { readonly answerBytesMax?: number } = {},
+  { answerBytesMax, level, ...settings }: Partial<ApiConfig & { answerBytesMax: number; level: number }> = {},
   access?: AccessControl,
   acl?: AclSettings,
 ): RegistryWorld {
-  const registry = new LocalRegistry()
+  const registry = new LocalRegistry(level)
   const clock = new ManualClock()
   const names = new StateDirectory(registry.state, clock)
   const parts = {
@@ -156,7 +156,6 @@ export function registryWorld(
           problem: () => undefined,
           vaults: new Vaults({ clock, wallNowMs: Date.now, credentialDirs: [], initialConfig: {} }),
           ableToSign: async (_, next) => next,
-          agentsWithoutProof: () => [],
         },
         silentMetrics,
       ),

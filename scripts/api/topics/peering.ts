@@ -17,9 +17,7 @@ import {
 
 const lists = {
   SharedNames: texts('The plain service names that this peer answers, in lower case.'),
-  ListedNames: texts(
-    'Those of `SharedNames` that also appear in the lists of services and checks. They need format level 10.',
-  ),
+  ListedNames: texts('Those of `SharedNames` that also appear in the lists of services and checks.'),
   Exports: texts('The services that this peering exports by its own list, or `*` for all.'),
 }
 

@@ -164,7 +164,7 @@ export class Certificates {
     this.#parts.log.info('a new certificate is in use', { name, file, expires })
   }
 
-  /** Unusable files at the start close only this port, because release 0.3.0 ignored its settings. */
+  /** Unusable files at the start close only this port, so that the host's services stay registered. */
   #readGrpc(grpc: GrpcTls | undefined): Section {
     const inUse = this.#grpcSection
     const closed = { settings: undefined, problems: [], dated: [] }

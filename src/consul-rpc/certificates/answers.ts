@@ -100,7 +100,7 @@ interface Roots {
   readonly Index: number
 }
 
-/** The roots of the service mesh and the CA of agents. Their index counts from that of 0.3.0 servers. */
+/** The roots of the service mesh and the CA of agents. Consul's agents ignore an index below one that they have seen, hence the offset. */
 async function roots({ issuer, callDefault }: CertificateCall, args: Fields): Promise<Roots> {
   const authority = new X509Certificate(issuer.authority())
   const offset = indexOf(authority.validFrom)

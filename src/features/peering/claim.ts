@@ -1,5 +1,4 @@
 /** The leader's task that records whose the entry `exported-services` is, and drops a leftover after a promotion. */
-import { gates } from '../../base/format-level.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Registry } from '../../ports/registry.ts'
 import type { LeaderTask } from '../../server/leader/task-loop.ts'
@@ -55,7 +54,7 @@ export function claimInSecondary(registry: Store): LeaderTask {
 }
 
 async function claim(registry: Store, leftoverIndex: number): Promise<void> {
-  if (registry.state.formatLevel < gates.ownExports || exportsClaim(registry.state)) return
+  if (exportsClaim(registry.state)) return
   await registry.write(changeTable(claimTable, [{ put: { name: exportsId.name, leftoverIndex } }]))
 }
 

@@ -14,7 +14,7 @@ const leaderUnlessStale = ({ scope }: ClassifiedRequest): AnsweredBy =>
 const reading = { permission: peeringRead, answeredBy: leaderUnlessStale } as const
 
 export const peeringRoutes: readonly FeatureRoute<typeof handlers, PeeringContext>[] = sharing(
-  // The header of `wantsSocketAddress` shows that the first agent knows peering: see `api/older-agents.ts`.
+  // The header of `wantsSocketAddress` shows that the first agent is ours: see `api/consul-agents.ts`.
   { namespaces: 'each', permission: peeringWrite, wantsSocketAddress: true },
   [
     get('/v1/peerings', (api) => api.listPeerings, reading),
@@ -27,7 +27,7 @@ export const peeringRoutes: readonly FeatureRoute<typeof handlers, PeeringContex
   ],
 )
 
-/** Agents of all releases have this route, so it does not refuse older ones. */
+/** This route does not refuse Consul's agents. */
 export const exportRoutes: readonly FeatureRoute<typeof exported, ExportsContext>[] = [
   featureRoutes<typeof exported, ExportsContext>().get('/v1/exported-services', (api) => api.listExported, {
     namespaces: 'each',

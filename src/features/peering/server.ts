@@ -4,9 +4,9 @@ import { bindFeatureRoutes, type Handlers } from '../../api/routing/route.ts'
 import { stopAll } from '../../base/stop.ts'
 import type { LeaderTask } from '../../server/leader/task-loop.ts'
 import type { FeatureOnServer, ServerPorts } from '../feature.ts'
+import { refusingConsulAgents } from './api/consul-agents.ts'
 import * as exported from './api/exported.ts'
 import * as handlers from './api/handlers.ts'
-import { refusingOlderAgents } from './api/older-agents.ts'
 import { claimInPrimary, claimInSecondary } from './claim.ts'
 import type { Hub } from './link/hub.ts'
 import { sweepTask } from './link/sweep.ts'
@@ -27,7 +27,7 @@ export async function open(ports: ServerPorts, hub: Hub): Promise<FeatureOnServe
   return {
     handlers: (core) => [
       ...bindFeatureRoutes(peeringRoutes, handlers, { ...core, peerings, links, diagnosis, hub }).map(
-        refusingOlderAgents(hub),
+        refusingConsulAgents(hub),
       ),
       ...exportHandlers(ports.config.primaryDatacenter)(core),
       ...peerReadHandlers(ports.namespaces)(core),

@@ -20,30 +20,22 @@ const east = (more: object = {}, stream: object = {}): Answers => ({
   'GET /v1/peering/east': [200, aPeering('east', more, stream)],
 })
 const ownEntry = { 'X-Proconsul-Primary-Datacenter': 'main', 'X-Proconsul-Own-Exports': 'true' }
-const member = (Name: string, Tags: object, Status = 1) => ({ Name, Status, Tags })
 const entryPath = 'GET /v1/config/exported-services/default'
 const exported = (Service: string, ...Peers: string[]) => ({ Service, Consumers: { Peers } })
 const listed = (Name: string, ...peers: string[]) => ({ Name, Consumers: peers.map((Peer) => ({ Peer })) })
 
-test('only the token goes to standard output; exports and older agents go to standard error', async () => {
-  const members = [
-    member('new', { format: '9' }),
-    member('old', { format: '8' }),
-    member('gone', { format: '8' }, 3),
-    member('consul', {}),
-  ]
+test('only the token goes to standard output; exports go to standard error', async () => {
   const outcome = await run(
     'peering generate-token -name=east -meta=a=b -server-external-addresses=x:1,y:2',
     {
       ...east({}, { ExportedServices: ['db', 'web'] }),
       'POST /v1/peering/token': [200, { PeeringToken: 'abc' }],
-      'GET /v1/agent/members': [200, members],
     },
   )
   expect(outcome).toEqual({
     code: 0,
     stdout: 'abc\n',
-    stderr: expect.stringMatching(/^These services will be exported to east: db, web\n.*peerings: old\. /),
+    stderr: 'These services will be exported to east: db, web\n',
     writes: [
       'POST /v1/peering/token {"PeerName":"east","Meta":{"a":"b"},"ServerExternalAddresses":["x:1","y:2"]}',
     ],
@@ -149,7 +141,6 @@ test.each([
   ['a secondary datacenter', 200, { 'X-Proconsul-Primary-Datacenter': 'main' }],
   ['a secondary with its own entry', 200, ownEntry],
   ["the agent's default_namespace", 200, { 'X-Proconsul-Namespace': 'dev' }],
-  ['the default_namespace of an agent of 0.10.0', 400, { 'X-Proconsul-Namespace': 'dev' }],
 ])("in %s, an export goes into the peering's own list", async (_, status, headers) => {
   const answers: Answers = {
     ...east({ Exports: ['web'] }),
@@ -215,10 +206,9 @@ test('unexport fails while * still exports the service', async () => {
   })
 })
 
-test('the exported services are those of the entry and of all peerings', async () => {
+test('the exported services are listed with their peers, and can be filtered', async () => {
   const answers: Answers = {
-    'GET /v1/exported-services': [200, [exported('web', 'later', 'east')]],
-    'GET /v1/peerings': [200, [aPeering('east', {}, { ExportedServices: ['db', 'web'] })]],
+    'GET /v1/exported-services': [200, [exported('db', 'east'), exported('web', 'east', 'later')]],
   }
   expect((await run('services exported-services', answers)).stdout).toBe(
     'Service  Consumer Peers\ndb       east\nweb      east, later\n',

@@ -123,12 +123,12 @@ test('a file that cannot be read is named, and nothing is written', async () => 
 })
 
 test('an agent without batches takes one file, and several are refused with the remedy', async () => {
-  const older = new RecordedAgent({ 'PUT /v1/config': [200, true], 'PUT /v1/config-batch': [404, ''] })
-  await older.start()
-  onTestFinished(() => older.stop())
-  expect(await config(older.address, 'write', join(mesh, 'b-intentions.hcl'))).toMatchObject({
+  const consul = new RecordedAgent({ 'PUT /v1/config': [200, true], 'PUT /v1/config-batch': [404, ''] })
+  await consul.start()
+  onTestFinished(() => consul.stop())
+  expect(await config(consul.address, 'write', join(mesh, 'b-intentions.hcl'))).toMatchObject({
     code: 0,
     stderr: '',
   })
-  expect((await config(older.address, 'write', mesh)).stderr).toContain('Give one file')
+  expect((await config(consul.address, 'write', mesh)).stderr).toContain('Give one file')
 })

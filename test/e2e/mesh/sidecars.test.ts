@@ -4,8 +4,6 @@ import { createServer } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
-import { Client } from '../../../sdk/src/index.ts'
-import { startAgent } from '../../../src/index.ts'
 import { runWith } from '../../cli/fake-environment.ts'
 import { AgentProcess } from '../../support/agent-process.ts'
 import { eventually } from '../../support/eventually.ts'
@@ -104,22 +102,4 @@ test('without servers, a restarted agent shows its proxies as before, and a new 
   )
   await client.put('/v1/agent/service/deregister/db')
   await expect(sidecarOf('db')).rejects.toThrow('404')
-})
-
-test('below format level 4, the catalog refuses a proxy, and an agent publishes its sidecar without the settings', async () => {
-  const agent = await startAgent({ format_level: 3 }, { log: () => {} })
-  onTestFinished(() => agent.stop())
-  const { catalog, agent: own } = new Client({ address: agent.address })
-  const Service = { Service: 'p', Kind: 'connect-proxy', Port: 1, Proxy: { DestinationServiceName: 'web' } }
-  await expect(catalog.register({ Node: 'db', Address: '10.0.0.9', Service })).rejects.toThrow(
-    'needs format level 4',
-  )
-  const withSidecar = { Name: 'web', Port: 80, Connect: { SidecarService: { Check: { TTL: '1h' } } } }
-  await own.registerService(withSidecar)
-  const [stored] = await eventually('the catalog has the sidecar', async () => {
-    const rows = await catalog.service('web-sidecar-proxy')
-    return rows.length > 0 && rows
-  })
-  expect(stored).toMatchObject({ ServiceKind: 'connect-proxy', ServicePort: 21_000 })
-  expect(stored).not.toHaveProperty('ServiceProxy.DestinationServiceName')
 })

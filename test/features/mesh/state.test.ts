@@ -1,5 +1,6 @@
 /** What all parts of the mesh must keep true in the replicated state. */
 import { expect, test } from 'vitest'
+import { floorLevel } from '../../../src/base/format-level.ts'
 import { connectInstances, gatewayLinks } from '../../../src/features/mesh/catalog/queries.ts'
 import { compileChain } from '../../../src/features/mesh/chain/compile.ts'
 import { entriesMax } from '../../../src/features/mesh/writes/apply.ts'
@@ -9,30 +10,24 @@ import { decodeCommand, encodeCommand } from '../../../src/state/commands/comman
 import type { Command, StateStore } from '../../../src/state/index.ts'
 import { ask } from '../../support/api-world.ts'
 import { newStore } from '../../support/new-store.ts'
-import {
-  deleteEntry,
-  linking,
-  listening,
-  native,
-  plain,
-  putEntry,
-  register,
-  sidecarOf,
-} from './catalog/world.ts'
+import { deleteEntry, linking, listening, plain, putEntry, register, sidecarOf } from './catalog/world.ts'
 import { meshWorld } from './chain/world.ts'
 
 /** Applies them as a server does, from their bytes. */
 function apply(store: StateStore, ...commands: readonly Command[]): StateStore {
   for (const command of commands) {
     const position = Math.max(2, store.applied - store.indexOffset + 1)
-    store.apply(position, decodeCommand(encodeCommand(command, undefined, 4, store.schema), store.schema))
+    store.apply(
+      position,
+      decodeCommand(encodeCommand(command, undefined, floorLevel, store.schema), store.schema),
+    )
   }
   store.flush()
   return store
 }
 
-const atLevel = (level: number, ...commands: readonly Command[]): StateStore =>
-  apply(newStore(), { type: 'raise-format-level', level }, ...commands)
+const storeAfter = (...commands: readonly Command[]): StateStore =>
+  apply(newStore(), { type: 'raise-format-level', level: floorLevel }, ...commands)
 
 function intend(name: string, Action: string): Command {
   const source = intentionSource.fromJson({ Name: name, Action, Precedence: 9, Type: 'consul' })
@@ -40,16 +35,8 @@ function intend(name: string, Action: string): Command {
   return { type: 'change-intention', destination: 'db', change: { operation: 'put', source }, ...limits }
 }
 
-function downgraded(source: StateStore): StateStore {
-  const target = atLevel(3)
-  const [adoption, restore] = [target.adoption(100), target.restore('log')]
-  for (const chunk of source.snapshot()) for (const adopted of adoption.add(chunk)) restore.add(adopted)
-  restore.finish(101)
-  return target
-}
-
 test('a waiting chain is compiled again only for entries that it has read', () => {
-  const store = atLevel(4)
+  const store = storeAfter()
   let [compiled, woken] = [0, 0]
   const query = selectEntries(store, 'web', (entries) => {
     compiled++
@@ -64,7 +51,7 @@ test('a waiting chain is compiled again only for entries that it has read', () =
 })
 
 test('a gateway changes only the answers about its own services', () => {
-  const store = atLevel(4, register(sidecarOf('web')), listening('in', 'tcp', 'web'))
+  const store = storeAfter(register(sidecarOf('web')), listening('in', 'tcp', 'web'))
   const indexes = (): number[] =>
     [connectInstances(store, 'web'), gatewayLinks(store, 'in')].map((query) => query.run().index)
   const before = indexes()
@@ -73,22 +60,9 @@ test('a gateway changes only the answers about its own services', () => {
 })
 
 test('the quota counts only what a replaced intention adds', () => {
-  const store = atLevel(4, intend('web', 'allow'))
+  const store = storeAfter(intend('web', 'allow'))
   expect(store.growth(intend('web', 'deny'), 0)).toBeLessThanOrEqual(0)
   expect(store.growth(intend('api', 'allow'), 0)).toBeGreaterThan(0)
-})
-
-test('a backup with entries, proxies or native services is refused below their format level', () => {
-  expect(() => downgraded(atLevel(4, intend('web', 'deny')))).toThrow('format level 4')
-  expect(() => downgraded(atLevel(4, register(sidecarOf('web'))))).toThrow('such as web-proxy on n1')
-  expect(() => downgraded(atLevel(4, register(native('db'))))).toThrow('such as db on n1')
-})
-
-test('the names of services stay current after a restore below their format level', () => {
-  const store = downgraded(atLevel(4, register(plain('a'))))
-  expect(store.serviceNames().run().value.plain).toEqual(['a'])
-  apply(store, register(plain('b')), { type: 'raise-format-level', level: 4 })
-  expect(store.serviceNames().run().value.plain).toEqual(['a', 'b'])
 })
 
 test('the list of changes needs no permission while it is empty, so it names no deleted entry', async () => {
@@ -116,7 +90,7 @@ test.each([
   const { status } = await ask(api, 'PUT /v1/config', { body })
   expect(status).toBe(written.length > 0 ? 200 : 400)
   const commands = [...written, intend('web', 'allow')]
-  const [replayed, restored] = [atLevel(4, ...commands), newStore()]
+  const [replayed, restored] = [storeAfter(...commands), newStore()]
   const restore = restored.restore()
   for (const chunk of replayed.snapshot()) restore.add(chunk)
   restore.finish(replayed.applied)

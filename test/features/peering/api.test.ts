@@ -6,7 +6,7 @@ import { createRegistryApi } from '../../../src/api/registry-api.ts'
 import { bindFeatureRoutes } from '../../../src/api/routing/route.ts'
 import { warningsHeader, warningsIn } from '../../../src/base/warnings-header.ts'
 import * as handlers from '../../../src/features/peering/api/handlers.ts'
-import { refusingOlderAgents } from '../../../src/features/peering/api/older-agents.ts'
+import { refusingConsulAgents } from '../../../src/features/peering/api/consul-agents.ts'
 import { decodeToken } from '../../../src/features/peering/core/token.ts'
 import { Channel } from '../../../src/features/peering/protocol/channel.ts'
 import { encode } from '../../../src/features/peering/protocol/messages.ts'
@@ -55,7 +55,7 @@ function world({ rules, flags = [] }: { rules?: string; flags?: string[] } = {})
   const features: Parameters<typeof createRegistryApi>[0]['features'] = [
     (core) =>
       bindFeatureRoutes(peeringRoutes, handlers, { ...core, peerings, links, diagnosis, hub }).map(
-        refusingOlderAgents(hub),
+        refusingConsulAgents(hub),
       ),
   ]
   const api = classified(createRegistryApi({ ...parts, features }, apiConfig))
@@ -216,7 +216,6 @@ test("a working link refuses the token of its peer's restored copy, which has th
 
 test.each([
   ['peering { enabled = false }', 400],
-  ['peering { enabled = "perhaps" other = 1 }', 400],
   ['peering { test_allow_peer_registrations = true }', 200],
   ['ports { peering = -1 }', 400],
 ])('with %s, a token gets status %i', async (setting, status) => {
@@ -242,19 +241,16 @@ test('a PUT replaces only the given lists, and honours cas', async () => {
   expect(leader.peering()).toMatchObject({ sharedNames: ['mail'], exports: ['a'] })
 })
 
-test('only a change of the listed names needs format level 10', async () => {
+test('a listing ignores case, and ends with its share', async () => {
   const { leader, send } = world()
-  const { registry } = leader.accept('east', { sharedNames: ['mail'] })
-  const levels: number[] = []
-  const write = registry.write.bind(registry)
-  registry.write = (command) => (levels.push(registry.state.schema.levelFor(command)), write(command))
+  leader.accept('east', { sharedNames: ['mail'] })
   for (const ListedNames of [[], ['Mail']]) await send('PUT /v1/peering/east', { ListedNames })
   expect((await send('GET /v1/peering/east')).json).toMatchObject({ ListedNames: ['mail'] })
   await send('PUT /v1/peering/east', { SharedNames: [], ListedNames: ['mail'] })
-  expect([levels, leader.peering().listedNames]).toEqual([[9, 10, 9], undefined])
+  expect(leader.peering().listedNames).toBeUndefined()
 })
 
-test('through an older agent, writes always fail, and reads once there is a peering', async () => {
+test('without the header of our agents, writes always fail, and reads once there is a peering', async () => {
   const { leader, send } = world()
   const statuses = async () => [
     (await send('GET /v1/peerings', {}, {})).status,

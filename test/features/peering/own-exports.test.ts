@@ -2,7 +2,6 @@
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { createRegistryApi } from '../../../src/api/registry-api.ts'
 import { Cancellation } from '../../../src/base/cancellation.ts'
-import { gates } from '../../../src/base/format-level.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { giveUpOwnEntries, markOwnEntries } from '../../../src/features/mesh/config-api/own-entries.ts'
 import { entryHandlers } from '../../../src/features/mesh/config-api/server.ts'
@@ -33,14 +32,8 @@ function store({ registry }: Leader, ...names: string[]): void {
   registry.apply(changeEntries([{ put: decodeEntry(entryOf(...names)) }]))
 }
 
-function newLeader(...flags: string[]): Leader {
-  const leader = new Leader(...flags)
-  leader.registry.apply({ type: 'raise-format-level', level: gates.ownExports })
-  return leader
-}
-
 async function world({ primary = 'dc1', rules }: { primary?: string; rules?: string } = {}) {
-  const leader = newLeader(`-hcl=primary_datacenter = "${primary}"`)
+  const leader = new Leader(`-hcl=primary_datacenter = "${primary}"`)
   const { registry, ports, hub } = leader
   const forwarded: string[] = []
   registry.others.set(primary, async ({ path }) => {
@@ -141,7 +134,7 @@ describe('in a secondary datacenter', () => {
 
 describe('a primary whose entries are not yet recorded as its own', () => {
   async function unrecorded(): Promise<Leader> {
-    const leader = newLeader()
+    const leader = new Leader()
     await switchOrigin(leader.registry, 'copied')
     return leader
   }

@@ -1,6 +1,5 @@
 /** What a restore does to peerings, their imports and the entry with the exports. */
 import { expect, test } from 'vitest'
-import { gates } from '../../../src/base/format-level.ts'
 import { configEntry } from '../../../src/features/mesh/entries/entry.ts'
 import { exportsOf } from '../../../src/features/peering/core/exports.ts'
 import type { Command } from '../../../src/state/index.ts'
@@ -126,16 +125,11 @@ test('an import keeps its newer health', async () => {
   expect(leader.rows()).toEqual(['a-1:critical'])
 })
 
-test.each([
-  [gates.listedNames, ['a']],
-  [gates.peering, undefined],
-])('a cluster at level %i restores a listed name as %j', async (level, listedNames) => {
+test('a listed name is restored as listed', async () => {
   const [prod, copy] = [new Leader(), new Leader()]
-  prod.registry.apply({ type: 'raise-format-level', level: gates.listedNames })
-  copy.registry.apply({ type: 'raise-format-level', level })
   prod.accept('east', { ...running, sharedNames: ['a'], listedNames: ['a'] })
   put(prod, 'east', 1)
   await restore(copy, backupOf(prod))
-  expect([copy.peering().sharedNames, copy.peering().listedNames]).toEqual([['a'], listedNames])
-  expect([...copy.registry.state.discoveredLists.services().run().value.keys()]).toEqual(listedNames ?? [])
+  expect([copy.peering().sharedNames, copy.peering().listedNames]).toEqual([['a'], ['a']])
+  expect([...copy.registry.state.discoveredLists.services().run().value.keys()]).toEqual(['a'])
 })

@@ -1,7 +1,6 @@
 /** A leader without sockets, and the far end of its streams. */
 import { randomUUID } from 'node:crypto'
 import { duplexPair } from 'node:stream'
-import { gates } from '../../../src/base/format-level.ts'
 import { silentLogger, type Fields, type Logger } from '../../../src/base/logger.ts'
 import { silentMetrics, type LabelledValue } from '../../../src/base/metrics.ts'
 import { seededRandom } from '../../../src/base/random.ts'
@@ -74,7 +73,6 @@ export class Leader {
     const { config } = loadConfig(['-server', '-data-dir=/data', ...flags], host, schema)
     registry.nowMs = () => 1_000_000 + clock.nowMs()
     registry.newId = randomUUID
-    registry.apply({ type: 'raise-format-level', level: gates.peering })
     // As the leader of a primary datacenter does with its first peering.
     registry.apply({ type: 'set-metadata', key: 'entries-origin 1', value: 'own' })
     const usageOf = () => ({ state: registry.state, usedBytes: this.usedBytes, limitBytes: this.quotaBytes })

@@ -1,6 +1,5 @@
 /** The config entry `exported-services`, which covers only the namespace `default`. */
 import { isDeepStrictEqual } from 'node:util'
-import type { ExportedService } from '../../../../sdk/src/index.ts'
 import { ownEntryHeader, primaryDatacenterHeader } from '../../../features/peering/api/export-headers.ts'
 import type { AgentApi } from '../../agent-api.ts'
 import { compareAndSet, isSameName } from './requests.ts'
@@ -16,32 +15,22 @@ interface Entry {
 }
 
 export interface EntryInEffect {
-  /** Servers after 0.10.0 add what the peerings' own lists export. */
-  readonly exported: readonly ExportedService[]
   /** A secondary can only withdraw from the entry that it has kept. */
   readonly acceptsAdditions: boolean
 }
 
 /**
- * Undefined if the entry does not cover the command's namespace and datacenter.
- *
- * A secondary of 0.10.0 forwards a write of the entry to the primary, which would then export its own service of that
- * name. Only the servers know whether they are the primary: a client agent need not have that setting.
+ * Undefined if the entry does not cover the command's namespace and datacenter. Only the servers know whether they are
+ * the primary: a client agent need not have that setting.
  */
 export async function entryInEffect(api: AgentApi): Promise<EntryInEffect | undefined> {
   const isInDefault = (): boolean => api.namespace === undefined
   if (!isInDefault()) return undefined
-  try {
-    const { headers, body } = await api.send('GET', '/v1/exported-services')
-    const isPrimary = !(primaryDatacenterHeader.toLowerCase() in headers)
-    const applies = isInDefault() && (isPrimary || ownEntryHeader.toLowerCase() in headers)
-    if (!applies) return undefined
-    return { exported: api.read<ExportedService[] | null>(body) ?? [], acceptsAdditions: isPrimary }
-  } catch (error) {
-    // The refusal has revealed the agent's default_namespace.
-    if (isInDefault()) throw error
-    return undefined
-  }
+  const { headers } = await api.send('GET', '/v1/exported-services')
+  const isPrimary = !(primaryDatacenterHeader.toLowerCase() in headers)
+  // The response may have revealed the agent's default_namespace.
+  const applies = isInDefault() && (isPrimary || ownEntryHeader.toLowerCase() in headers)
+  return applies ? { acceptsAdditions: isPrimary } : undefined
 }
 
 export function addToEntry(api: AgentApi, service: string, peers: readonly string[]): Promise<boolean> {

@@ -4,7 +4,7 @@ import { agentCommand } from '../../command.ts'
 import { inNamespace } from '../../namespaces.ts'
 import { splitPair } from '../services.ts'
 import { commaSeparated, formatFlag, peerFlag, required, wantsJson } from './flags.ts'
-import { printExports, warnOfOlderAgents } from './notices.ts'
+import { printExports } from './notices.ts'
 import { createToken, deletePeering, findPeering, useToken } from './requests.ts'
 
 const { datacenter } = clusterFlags
@@ -48,7 +48,6 @@ export const generateToken = agentCommand({
     )
     cli.print(`${isJson ? JSON.stringify({ PeeringToken }) : PeeringToken}\n`)
     await printExports(api, cli, PeerName)
-    await warnOfOlderAgents(api, cli)
   },
 })
 
@@ -69,7 +68,6 @@ export const establish = agentCommand({
     await useToken(api, { PeerName, PeeringToken, ...metaOf(flags.meta) })
     cli.print(`Successfully established peering connection with ${PeerName}\n`)
     await printExports(api, cli, PeerName)
-    await warnOfOlderAgents(api, cli)
   },
 })
 

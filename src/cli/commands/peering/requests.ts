@@ -1,6 +1,7 @@
 /** Reads and changes the peerings of one namespace. */
 import type {
   EstablishPeeringRequest,
+  ExportedService,
   ImportedService,
   Peering,
   PeeringTokenRequest,
@@ -20,11 +21,15 @@ const partialWarning = 'Warning: this omits the services that the token may not 
 async function readRows<Row>(api: AgentApi, path: string, cli?: CliEnvironment): Promise<readonly Row[]> {
   const response = await api.send('GET', path)
   if (isMarkedFiltered(response)) cli?.printError(partialWarning)
-  return api.read(response.body)
+  return api.read<Row[] | null>(response.body) ?? []
 }
 
 export function listPeerings(api: AgentApi, cli?: CliEnvironment): Promise<readonly Peering[]> {
   return readRows(api, '/v1/peerings', cli)
+}
+
+export function listExports(api: AgentApi, cli: CliEnvironment): Promise<readonly ExportedService[]> {
+  return readRows(api, '/v1/exported-services', cli)
 }
 
 export function listImports(api: AgentApi, cli: CliEnvironment): Promise<readonly ImportedService[]> {

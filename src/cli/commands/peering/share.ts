@@ -9,7 +9,7 @@ import type { CliEnvironment } from '../../environment.ts'
 import { addressWarnings } from './addresses.ts'
 import { required } from './flags.ts'
 import { expectNoListing, listedFlag, setListing } from './listing.ts'
-import { printExports, warnOfOlderAgents } from './notices.ts'
+import { printExports } from './notices.ts'
 import { connect, isConnected, openPair, type Half, type Pair } from './pair.ts'
 import { addToList, deletePeering, findPeering, hasName, removeFromList } from './requests.ts'
 import { instancesOf, untilResolved } from './resolving.ts'
@@ -72,7 +72,6 @@ async function startSharing(
   await addToList(target.api, target.peer, 'SharedNames', service)
   await setListing(target.api, cli, { peer: target.peer, service, source: source.namespace, isListed })
   if (needsLink) for (const { api, peer } of [source, target]) await printExports(api, cli, peer)
-  await warnOfOlderAgents(source.api, cli)
   const instances = await untilResolved(pair, service)
   cli.print(`${service} of ${source.namespace} now resolves in ${target.namespace}\n`)
   for (const warning of await addressWarnings(pair, service, instances)) cli.printError(`Warning: ${warning}`)

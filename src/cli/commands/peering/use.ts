@@ -3,7 +3,6 @@ import { agentCommand } from '../../command.ts'
 import { inNamespace } from '../../namespaces.ts'
 import { peerFlag, required } from './flags.ts'
 import { expectNoListing, listedFlag, setListing } from './listing.ts'
-import { warnOfOlderAgents } from './notices.ts'
 import { addToList, hasName, readPeering, removeFromList } from './requests.ts'
 
 export const use = agentCommand({
@@ -39,6 +38,5 @@ export const use = agentCommand({
       cli.printError(
         `Warning: ${service} is not imported yet, so it has no instances until ${peer} exports it.`,
       )
-    await warnOfOlderAgents(api, cli)
   },
 })

@@ -5,7 +5,6 @@ import type { Condition } from '../../../base/condition.ts'
 import { codeOf } from '../../../base/error-code.ts'
 import { failure } from '../../../base/failure.ts'
 import type { Logger } from '../../../base/logger.ts'
-import { isObject } from '../../../config/values.ts'
 import { createFollow, decodeJson } from '../../../follow/follow.ts'
 import type { Registry } from '../../../ports/registry.ts'
 import { apiRequest, type ApiReply } from '../../../ports/request.ts'
@@ -28,7 +27,7 @@ import type { ProvenKey } from './proof.ts'
 import { roots, type Roots } from './records.ts'
 import { configured, type RotationContext } from './rotation.ts'
 import { agentRootsPath, intermediatePath } from './routes.ts'
-import { rootTable, tables, type Authority } from './tables.ts'
+import { tables, type Authority } from './tables.ts'
 import { untilRemovalMs } from './validity.ts'
 import { vaultProvider } from './vault-configuration.ts'
 import type { Vault } from './vault/vault.ts'
@@ -41,7 +40,7 @@ export interface CaManagerParts extends Omit<Tools, 'metrics'> {
   >
   readonly primaryDatacenter: string
   /** From `connect.ca_provider` and `connect.ca_config`. */
-  readonly initial: { readonly provider: string; readonly config: unknown }
+  readonly initial: { readonly provider: string; readonly config: Readonly<Record<string, unknown>> }
   readonly replicationToken: () => string
   readonly vaults: Vaults
 }
@@ -96,7 +95,6 @@ export class CaManager {
     const { registry, vaults } = this.#parts
     return {
       purpose: 'maintain the mesh CA',
-      level: rootTable.level,
       topics,
       start: (wake) => {
         const following = new Cancellation()
@@ -182,11 +180,10 @@ export class CaManager {
   }
 
   #place(clusterId: string, nowMs: number): RotationContext {
-    const { registry, vaults } = this.#parts
-    return { clusterId, isPrimary: this.#isPrimary, nowMs, formatLevel: registry.state.formatLevel, vaults }
+    return { clusterId, isPrimary: this.#isPrimary, nowMs, vaults: this.#parts.vaults }
   }
 
-  /** Earlier releases ignored a Vault provider in the configuration file, and an upgrade must not activate it. */
+  /** Data from before 0.4.0 has no CA, and its files may name a Vault provider that never had any effect. */
   async #requireNewCluster(): Promise<void> {
     const { registry } = this.#parts
     const key = 'founded-with-vault'
@@ -199,7 +196,6 @@ export class CaManager {
   async #first(ownId: string, nowMs: number): Promise<Authority> {
     const { provider, config: given } = this.#parts.initial
     if (provider === vaultProvider) await this.#requireNewCluster()
-    if (!isObject(given)) throw invalid('connect.ca_config must be a block')
     // Datacenters often share one configuration file, whose root applies only to the primary datacenter.
     const isUsed = (name: string): boolean => this.#isPrimary || !/^(?:private_?key|root_?cert)$/i.test(name)
     const isId = ([name]: [string, unknown]): boolean => /^cluster_?id$/i.test(name)
@@ -243,7 +239,6 @@ export class CaManager {
     if (codeOf(reply) === 'mesh.needs-proof') reply = await this.#askPrimary({ PublicKey, Proof })
     if (reply.status === 403)
       throw new Error(`${reply.body.toString()}; give acl.tokens.replication a token with operator = "write"`)
-    if (reply.status === 404) throw new Error('it has no service mesh; upgrade its servers')
     return decodeJson(reply) as string
   }
 

@@ -25,7 +25,7 @@ export function lacksKey({ configuration: { provider, usesVault } }: Authority):
     return 'no leaf certificate can be signed until the leader has an intermediate in Vault; run proconsul info there'
   if (provider === vaultProvider)
     return (
-      'no leaf certificate can be signed or renewed, because the provider "vault" was stored without effect, by release 0.4.0 or below format level 5; ' +
+      'no leaf certificate can be signed or renewed, because the provider "vault" was stored below format level 5, where it had no effect; ' +
       'to enable it, pass the output of proconsul connect ca get-config to set-config'
     )
   const why =

@@ -1,6 +1,5 @@
 /** Turns a new configuration into the next CA, with a new root if it needs one. */
 import { X509Certificate } from 'node:crypto'
-import { gates } from '../../../base/format-level.ts'
 import { failure } from '../../../base/failure.ts'
 import {
   activeRootOf,
@@ -36,7 +35,6 @@ export interface RotationContext {
   readonly clusterId: string
   readonly isPrimary: boolean
   readonly nowMs: number
-  readonly formatLevel: number
   readonly vaults: Vaults
 }
 
@@ -75,10 +73,6 @@ function configurationOf(
   const usesVault = provider === vaultProvider
   if (provider !== builtInProvider && !usesVault)
     throw failure('api.failed', { reason: unsupportedProvider(provider) })
-  if (usesVault && rotation.formatLevel < gates.vaultCa) {
-    const reason = `the Vault CA provider needs format level ${gates.vaultCa} on all servers, but the cluster has level ${rotation.formatLevel}; upgrade them`
-    throw failure('api.failed', { reason })
-  }
   const old = before?.configuration
   const earlier = settingsIn(old?.config ?? {})
   const given = usesVault

@@ -1,17 +1,14 @@
 /** The server part of the CA. See `ServerFeature`. */
-import { gates } from '../../../base/format-level.ts'
 import { TokenBucket, type Rate } from '../../../agent/token-bucket.ts'
 import type { RegistryContext } from '../../../api/reading/registry-context.ts'
 import { bindFeatureRoutes, type BoundRoute, type Handlers } from '../../../api/routing/route.ts'
 import type { Metrics } from '../../../base/metrics.ts'
 import { settingsOf } from '../../../config/feature-settings.ts'
-import type { ClusterPorts } from '../../../server/tasks.ts'
 import type { FeatureOnServer, ServerPorts } from '../../feature.ts'
 import { meshSettings } from '../settings.ts'
 import { activeRootOf, authorityIn, issuerOf } from './authority.ts'
 import { settingsIn } from './configuration.ts'
 import type { CaSettings } from './api/context.ts'
-import { agentsBelow } from '../older-agents.ts'
 import { CertificateFiles } from './certificate-files.ts'
 import { conditionsOf, promotionConditions, suppliedTo } from './expiry.ts'
 import * as handlers from './api/handlers.ts'
@@ -55,7 +52,7 @@ export async function open({
   const { enabled: isEnabled, caProvider, caConfig, credentialDirs } = settingsOf(config, meshSettings)
   const { primaryDatacenter } = config
   const { metrics, clock } = tools
-  const initialConfig: unknown = JSON.parse(caConfig.reveal())
+  const initialConfig = JSON.parse(caConfig.reveal()) as Record<string, unknown>
   const vaults = new Vaults({ clock, wallNowMs: () => registry.nowMs(), credentialDirs, initialConfig })
   const keeper = new CaManager({
     ...tools,
@@ -65,7 +62,6 @@ export async function open({
     replicationToken: () => tokens?.get('replication') ?? '',
     vaults,
   })
-  let cluster: ClusterPorts | undefined
   const ca: CaSettings = {
     isEnabled,
     primaryDatacenter,
@@ -73,7 +69,6 @@ export async function open({
     problem: () => keeper.problem,
     ableToSign: (before, next) => keeper.ableToSign(before, next),
     vaults,
-    agentsWithoutProof: () => agentsWithoutProof(cluster, config),
   }
   if (!isEnabled) return { handlers: caHandlers(ca, metrics) }
   const secondsUntil = (endMs: number | undefined): number | undefined =>
@@ -91,18 +86,6 @@ export async function open({
   conditions.add(() => expiryConditions(suppliedTo(authorityIn(registry.state), files), registry.nowMs()))
   return {
     handlers: caHandlers(ca, metrics),
-    whileServer(ports) {
-      cluster = ports
-      return () => {}
-    },
     whileLeader: (repeat) => repeat(keeper.task()),
   }
-}
-
-/** Consul agents have neither tag, and always send a CSR. Secondary datacenters send their requests only to the primary. */
-export function agentsWithoutProof(
-  cluster: Pick<ClusterPorts, 'pool' | 'wan'> | undefined,
-  config: { readonly datacenter: string; readonly primaryDatacenter: string },
-): string[] {
-  return agentsBelow(gates.vaultCa, cluster, config)
 }

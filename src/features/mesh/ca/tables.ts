@@ -1,5 +1,4 @@
 /** The three CA tables, which mirror Consul's, and the command that writes them atomically. Pure. */
-import { gates } from '../../../base/format-level.ts'
 import { field, internal, optional, record, stamps, type Stamped } from '../../../records/record.ts'
 import { anything, count, flag, labels, text, time, type TypeOf } from '../../../records/types.ts'
 import type { Rows } from '../../../state/schema/rows.ts'
@@ -79,7 +78,6 @@ export function versionOf(...all: readonly (readonly Stamped[])[]): number {
 const setAuthority: CommandDeclaration<SetAuthorityCommand> = {
   type: 'set-authority',
   number: 110,
-  level: gates.meshCa,
   apply(command, state, index) {
     const [roots, keys] = [state.rows(rootTable), state.rows(keyTable)]
     const configurations = state.rows(configurationTable)
@@ -113,7 +111,6 @@ function replace<Row extends Stamped>(
 const countLeaf: CommandDeclaration<CountLeafCommand> = {
   type: 'count-leaf',
   number: 111,
-  level: gates.meshCa,
   apply: () => ({ done: true }),
   growth: () => 0,
 }
@@ -121,7 +118,6 @@ const countLeaf: CommandDeclaration<CountLeafCommand> = {
 /** A leader creates a CA if there is none, so every cluster has these records even if nobody uses the mesh. */
 const common = {
   command: [setAuthority, countLeaf],
-  level: gates.meshCa,
   isDerived: true,
   isNewAfterRestore: true,
 } as const
@@ -164,7 +160,6 @@ export const configurationTable: Table<StoredConfiguration, never, never> = tabl
   record: storedConfiguration,
   key: () => 'authority',
   snapshotKind: 112,
-  dispensable: { usesVault: gates.vaultCa },
   consul: {
     type: 15,
     convert(fields) {

@@ -1,7 +1,7 @@
 /** Assigns and frees virtual IPs in the log entry that causes the change, so that all servers decide identically. Pure. */
-import { gates } from '../../../base/format-level.ts'
 import { meshNameOf } from '../../../state/catalog/mesh-index.ts'
 import type { ServiceInstance } from '../../../state/records.ts'
+import { ruleLevels } from '../../../state/rule-levels.ts'
 import {
   table,
   type RecordChange,
@@ -64,7 +64,7 @@ function settle(service: string, state: StateWriter, index: number): void {
  * to the next new name, and such a program would call the wrong service. A hash returns with its name, even
  * after a restore.
  */
-const isHashing = (state: StateWriter): boolean => state.formatLevel >= gates.transparentProxies
+const isHashing = (state: StateWriter): boolean => state.formatLevel >= ruleLevels.transparentProxies
 
 /**
  * A name would not get a counted address back, nor one that it took after a collision, so those are never freed.
@@ -141,7 +141,7 @@ function showInstance(instance: ServiceInstance, state: StateView): ServiceInsta
 /** Consul 1.11 and 1.12 store virtual IPs in a different format. */
 const since = (): { minor: number; what: string } => ({ minor: 13, what: 'virtual IPs' })
 
-const shared = { command: [], level: gates.virtualIps, isDerived: true, lostAs: 'virtual IPs' } as const
+const shared = { command: [], isDerived: true, lostAs: 'virtual IPs' } as const
 
 export const tables: readonly Table[] = [
   table({
@@ -151,12 +151,11 @@ export const tables: readonly Table[] = [
     key: ({ service }) => virtualIpKey(service.name, service.peer),
     keysIgnoreCase: true,
     groups: { offset: ({ offset }) => String(offset) },
-    // Snapshots list topics, and release 0.10.0 has none for this group.
+    // Snapshots list topics, so an old log must give none for this group.
     released: { topic: `table:${virtualIps.name}`, topicOf: (key) => `table:${virtualIps.name}/${key}` },
     snapshotKind: 120,
     consul: { type: 32, since },
     decodedAs: 'ServiceVirtualIP',
-    afterRestoreLevel: gates.transparentProxies,
     afterRestore: ({ saved, present }) => withoutNewOwners(saved, present),
     showInstance,
     onNameChange: settle,

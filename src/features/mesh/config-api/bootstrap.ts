@@ -1,5 +1,4 @@
 /** Creates the entries in `config_entries.bootstrap`. An unusable entry is logged as an error, and the server keeps running. */
-import { gates } from '../../../base/format-level.ts'
 import { RegistryError } from '../../../base/failure.ts'
 import type { Logger } from '../../../base/logger.ts'
 import { runSteps } from '../../../base/steps.ts'
@@ -7,18 +6,16 @@ import type { Registry } from '../../../ports/registry.ts'
 import type { Tools } from '../../../ports/tools.ts'
 import { text } from '../../../records/decode.ts'
 import type { LeaderTask } from '../../../server/leader/task-loop.ts'
-import { changeEntries, levelOfEntry } from '../writes/apply.ts'
+import { changeEntries } from '../writes/apply.ts'
 import { decodeEntry, memberOf } from '../entries/decode.ts'
 import { entryLabel, type ConfigEntry } from '../entries/entry.ts'
 import { areModesOn, gatewayModesIn } from '../entries/gateway-modes.ts'
-import type { MeshOptions } from '../entries/primary.ts'
 import { entriesOf } from '../entries/table.ts'
 import { acceptContents, acceptedEntry } from '../entries/validation/validate.ts'
-import { whyUnreadable } from '../writes/unreadable.ts'
 import type { WarningContext } from '../writes/warnings.ts'
 import { findWarnings, logWarnings } from '../writes/warned-write.ts'
 
-interface Parts extends Pick<MeshOptions, 'agentsBelow'> {
+interface Parts {
   readonly registry: Pick<Registry, 'state' | 'write' | 'datacenters'>
   readonly tools: Pick<Tools, 'log'>
   readonly settings: Pick<WarningContext, 'defaultPolicy' | 'domain'>
@@ -48,30 +45,24 @@ export async function usableEntries(given: readonly unknown[], log: Logger): Pro
   return usable
 }
 
-/** Tries each entry once for each election, as soon as all servers know its kind. */
+/** Tries each entry once for each election. */
 export function bootstrapEntries(parts: Parts, all: readonly ConfigEntry[]): LeaderTask {
   const { registry, settings, tools } = parts
   const { state } = registry
-  let doneLevel = 0
+  let isDone = false
   return {
     purpose: 'create the entries of config_entries.bootstrap',
-    level: gates.configEntries,
     async run() {
-      const { formatLevel } = state
-      const entries = all.filter(
-        (entry) => levelOfEntry(entry) > doneLevel && levelOfEntry(entry) <= formatLevel,
-      )
-      const missing = entries.filter((entry) => !isStored(state, entry))
-      const early = missing.filter((entry) => {
-        const reason = whyTooEarly(entry, parts)
-        if (reason) warnOf(tools.log, entryLabel(entry), reason)
-        return reason
-      })
+      if (isDone) return
+      const missing = all.filter((entry) => !isStored(state, entry))
+      const paused = missing.filter((entry) => hasPausedMode(state, entry))
+      for (const entry of paused)
+        warnOf(tools.log, entryLabel(entry), 'it has a MeshGateway.Mode, and the modes are not enabled')
       await createMissing(
         parts,
-        entries.filter((entry) => !early.includes(entry)),
+        missing.filter((entry) => !paused.includes(entry)),
       )
-      doneLevel = formatLevel
+      isDone = true
       const created = missing.filter((entry) => isStored(state, entry))
       const around = { state, datacenters: registry.datacenters(), ...settings, mayRead: () => true }
       logWarnings(tools.log, await runSteps(findWarnings(created, around), 1))
@@ -79,12 +70,9 @@ export function bootstrapEntries(parts: Parts, all: readonly ConfigEntry[]): Lea
   }
 }
 
-function whyTooEarly(entry: ConfigEntry, { registry, agentsBelow }: Parts): string | undefined {
-  // Release 0.4.0 did not create these entries, and an upgrade must not reroute traffic.
-  if (gatewayModesIn(entry).length > 0 && !areModesOn(registry.state))
-    return 'it has a MeshGateway.Mode, and the modes are not enabled'
-  return whyUnreadable(entry, agentsBelow)
-}
+/** The data of release 0.4.0 lacks these entries, and an upgrade must not reroute traffic. */
+const hasPausedMode = (state: Registry['state'], entry: ConfigEntry): boolean =>
+  gatewayModesIn(entry).length > 0 && !areModesOn(state)
 
 const isStored = (state: Registry['state'], { kind, name }: ConfigEntry): boolean =>
   entriesOf(state).get(kind, name) !== undefined

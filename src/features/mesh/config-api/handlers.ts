@@ -1,5 +1,4 @@
 /** Reads and writes config entries. */
-import { gates } from '../../../base/format-level.ts'
 import type { Call } from '../../../api/call.ts'
 import { selectorsOf, type Fields } from '../../../api/filter/fields.ts'
 import { filterOf } from '../../../api/filter/filter.ts'
@@ -17,12 +16,10 @@ import type { ApiReply } from '../../../ports/request.ts'
 import * as decode from '../../../records/decode.ts'
 import { changeEntries, entriesMax, type EntryChange } from '../writes/apply.ts'
 import { decodeEntry, kindNamed, memberOf } from '../entries/decode.ts'
-import { entryJson, entryKinds, entryLabel, isEntryKind, recordOf } from '../entries/entry.ts'
-import type { ConfigEntry, EntryData, EntryId, EntryKind } from '../entries/entry.ts'
+import { entryJson, entryKinds, isEntryKind, recordOf } from '../entries/entry.ts'
+import type { ConfigEntry, EntryId, EntryKind } from '../entries/entry.ts'
 import { exportsId } from '../entries/exports-claim.ts'
-import { gatewayModesIn } from '../entries/gateway-modes.ts'
 import { isApiGatewayKind } from '../entries/kinds/api-gateway.ts'
-import { defaultPolicyHeader } from '../intentions/routes.ts'
 import { inPrimary, type MeshContext } from '../entries/primary.ts'
 import {
   putPermissions,
@@ -35,7 +32,6 @@ import { entryQuery, entryTable } from '../entries/table.ts'
 import { unsupportedKind } from '../entries/unsupported.ts'
 import { patternsBudget } from '../entries/validation/patterns.ts'
 import { acceptContents, acceptInSteps } from '../entries/validation/validate.ts'
-import { whyUnreadable } from '../writes/unreadable.ts'
 import { warnedWrite } from '../writes/warned-write.ts'
 import type { Receipt } from '../../../ports/stamp.ts'
 import { requireWithdrawal } from './exports-in-secondary.ts'
@@ -221,13 +217,6 @@ function deniesOnly(entry: Extract<EntryChange, { put: unknown }>['put']): boole
   return entry.kind === 'service-intentions' && entry.sources.every(({ action }) => action === 'deny')
 }
 
-function refuseGatewayModes(entry: EntryData): void {
-  const [mode] = gatewayModesIn(entry)
-  if (mode === undefined) return
-  const reason = `MeshGateway.Mode = "${mode}" needs format level ${gates.meshGateways}; upgrade all servers, and remove format_level`
-  throw failure('api.failed', { reason: `${entryLabel(entry).slice(0, 200)}: ${reason}` })
-}
-
 async function applyChanges(
   context: MeshContext,
   call: Call,
@@ -248,26 +237,19 @@ async function applyChanges(
     isUrgent: () => changes.every((change) => !('put' in change) || deniesOnly(change.put)),
   })
   const written = changes.flatMap((change) => ('put' in change ? [change.put] : []))
-  if (context.registry.state.formatLevel < gates.meshGateways)
-    for (const entry of written) refuseGatewayModes(entry)
-  for (const entry of written) {
-    const reason = whyUnreadable(entry, context.agentsBelow)
-    if (reason) throw failure('api.failed', { reason: `${entryLabel(entry)}: ${reason}` })
-  }
   const deleted = changes.flatMap((change) => ('delete' in change ? [change.delete] : []))
   const reply = await warnedWrite(context, { rights, written, deleted }, () =>
     write(context, request, changeEntries(changes, countMax), rights.author),
   )
-  return changesReply(context, call, reply)
+  return changesReply(call, reply)
 }
 
 /** Without the warnings of the first reply. */
 export function replayChanges(context: MeshContext, call: Call, receipt: Receipt): ApiReply {
-  return changesReply(context, call, replayWrite(context, call, receipt))
+  return changesReply(call, replayWrite(context, call, receipt))
 }
 
-function changesReply(context: MeshContext, call: Call, reply: ApiReply): ApiReply {
+function changesReply(call: Call, reply: ApiReply): ApiReply {
   const body = call.request.method === 'DELETE' && casOf(call) === undefined ? Buffer.from('{}') : reply.body
-  // The CLI of release 0.4.0 derives a warning from this header.
-  return { ...reply, body, headers: { ...reply.headers, [defaultPolicyHeader]: context.defaultPolicy } }
+  return { ...reply, body }
 }

@@ -1,5 +1,4 @@
 /** Config entries, as a table that is replicated from the primary datacenter. */
-import { gates } from '../../../base/format-level.ts'
 import { ReplyError } from '../../../base/reply-error.ts'
 import { decodeJson } from '../../../follow/follow.ts'
 import { inPieces } from '../../../follow/replication.ts'
@@ -10,7 +9,7 @@ import { entryFromJson, entryJson, entryLabel, isEntryKind, type ConfigEntry } f
 import { claimedExports, exportsId } from '../entries/exports-claim.ts'
 import { lacksKey } from '../entries/keys.ts'
 import { entryTable } from '../entries/table.ts'
-import { changeEntries, levelOfEntry } from '../writes/apply.ts'
+import { changeEntries } from '../writes/apply.ts'
 import { keyOf, pageBytes, type EntryPage } from './changes.ts'
 import { giveUpOwnEntries } from './own-entries.ts'
 import { changesPath } from './routes.ts'
@@ -36,7 +35,7 @@ export function replicatedEntries(registry: Pick<Registry, 'state' | 'write'>): 
       // Deleting the replicas would drop every deny while an operator is still looking for the backup.
       if (isBlank && removed.length > 0) throw new Error(neverWritten)
       const given = [...changed, ...added]
-      const reasons = given.map((entry) => whyNotCopied(entry, registry.state.formatLevel))
+      const reasons = given.map(whyNotCopied)
       const changes = [
         ...given.filter((_, at) => !reasons[at]).map((put) => ({ put })),
         ...removed.map(({ kind, name }) => ({ delete: { kind, name } })),
@@ -62,9 +61,7 @@ function pageOf(reply: ApiReply): Page<ConfigEntry> {
 }
 
 /** Such an entry keeps its old replica, and does not block the replication of other entries. */
-function whyNotCopied(entry: ConfigEntry, formatLevel: number): string | undefined {
-  if (levelOfEntry(entry) > Math.max(formatLevel, gates.configEntries))
-    return `${entryLabel(entry)} needs format level ${levelOfEntry(entry)}; upgrade the servers of this datacenter`
+function whyNotCopied(entry: ConfigEntry): string | undefined {
   if (!lacksKey(entry)) return undefined
   return `${entryLabel(entry)} was replicated without its key; give acl.tokens.replication mesh = "write" or acl = "write"`
 }

@@ -5,11 +5,9 @@ import { bindFeatureRoutes, type Handlers } from '../../../api/routing/route.ts'
 import { stopAll } from '../../../base/stop.ts'
 import { settingsOf } from '../../../config/feature-settings.ts'
 import type { ConditionSource } from '../../../ports/conditions.ts'
-import type { ClusterPorts } from '../../../server/tasks.ts'
 import type { FeatureOnServer, ServerPorts } from '../../feature.ts'
 import type { GatewayConditions } from '../api-gateway/conditions.ts'
 import { serverDefault } from '../intentions/server-default.ts'
-import { agentsBelow } from '../older-agents.ts'
 import { entriesMax } from '../writes/apply.ts'
 import { bootstrapEntries, usableEntries } from './bootstrap.ts'
 import * as handlers from './handlers.ts'
@@ -54,21 +52,12 @@ export async function open(server: ServerPorts): Promise<FeatureOnServer> {
   const defaultPolicy = serverDefault(config, registry.state)
   const { domain } = config.dns
   server.replicator?.add(replicatedEntries(registry))
-  let cluster: ClusterPorts | undefined
-  const older = { agentsBelow: (level: number): string[] => agentsBelow(level, cluster, config) }
   const tasks = () => [
     markOwnEntries(registry),
-    bootstrapEntries(
-      { registry, tools, settings: { defaultPolicy: defaultPolicy(), domain }, ...older },
-      entries,
-    ),
+    bootstrapEntries({ registry, tools, settings: { defaultPolicy: defaultPolicy(), domain } }, entries),
   ]
   return {
-    handlers: entryHandlers({ primaryDatacenter: primary, defaultPolicy, domain, ...older }),
-    whileServer(ports) {
-      cluster = ports
-      return () => (cluster = undefined)
-    },
+    handlers: entryHandlers({ primaryDatacenter: primary, defaultPolicy, domain }),
     ...(isPrimary && { whileLeader: (repeat) => stopAll(tasks().map(repeat)) }),
   }
 }

@@ -1,17 +1,10 @@
 /** Declares the table of entries, with the commands that change it. */
-import { gates } from '../../../base/format-level.ts'
 import { field, record, stamps } from '../../../records/record.ts'
 import { count, text } from '../../../records/types.ts'
 import { table, type CommandDeclaration, type Table } from '../../../state/schema/table.ts'
 import { referencesOf } from '../entries/references.ts'
 import { changeIntention, mayDeny } from '../intentions/change.ts'
-import {
-  applyEntryChanges,
-  entryGrowth,
-  levelOfChanges,
-  levelOfEntry,
-  type ChangeEntriesCommand,
-} from '../writes/apply.ts'
+import { applyEntryChanges, entryGrowth, type ChangeEntriesCommand } from '../writes/apply.ts'
 import { consulForm } from './consul/snapshot.ts'
 import { configEntry, entryJson, entryLabel, type EntryData } from '../entries/entry.ts'
 import { claimTable } from '../entries/exports-claim.ts'
@@ -21,8 +14,6 @@ import { entryTable } from '../entries/table.ts'
 const changeEntries: CommandDeclaration<ChangeEntriesCommand> = {
   type: 'change-entries',
   number: 100,
-  level: gates.configEntries,
-  levelFor: levelOfChanges,
   meter: 'config_entry.apply',
   apply: applyEntryChanges,
   growth: ({ changes }, state) => entryGrowth(changes, state),
@@ -37,7 +28,6 @@ const changeGatewayEntries: CommandDeclaration<ChangeEntriesCommand> = {
   ...changeEntries,
   type: 'change-gateway-entries',
   number: 170,
-  level: gates.apiGateways,
 }
 
 export const tables: readonly Table[] = [
@@ -49,8 +39,6 @@ export const tables: readonly Table[] = [
     groups: { kind: ({ kind }) => kind, reference: (entry) => referencesOf(entry as EntryData) },
     command: [changeEntries, changeIntention, changeGatewayEntries],
     snapshotKind: 100,
-    level: gates.configEntries,
-    levelOf: levelOfEntry,
     consul: consulForm,
     decodedAs: 'ConfigEntry',
     decode: (entry) => entryJson(withoutKey(entry)),
@@ -62,7 +50,6 @@ export const tables: readonly Table[] = [
     command: 203,
     check: () => undefined,
     snapshotKind: 203,
-    level: gates.ownExports,
     consul: 'none',
     isDerived: true,
     lostAs: 'marks that keep exported-services in effect in a secondary datacenter',

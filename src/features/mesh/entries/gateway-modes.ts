@@ -1,5 +1,4 @@
 /** Whether the `MeshGateway` modes `local` and `remote` are in effect in this datacenter. Pure. */
-import { gates } from '../../../base/format-level.ts'
 import type { MeshGateway } from '../../../records/proxy.ts'
 import type { StateReader } from '../../../state/reader.ts'
 import type { Stamped } from '../../../state/records.ts'
@@ -18,8 +17,8 @@ export interface Pause extends Stamped {
 export const pauseTable: TableRef<Pause, never, never> = { name: 'pause of mesh gateways' }
 export const pauseKey = 'modes'
 
-export function areModesOn(state: Pick<StateReader, 'table' | 'formatLevel'>): boolean {
-  return state.formatLevel >= gates.meshGateways && state.table(pauseTable).rows().size === 0
+export function areModesOn(state: Pick<StateReader, 'table'>): boolean {
+  return state.table(pauseTable).rows().size === 0
 }
 
 /** Returns the entry's modes that require a mesh gateway. */

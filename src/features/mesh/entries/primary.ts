@@ -3,7 +3,7 @@ import { askInPrimary } from '../../../api/remote-datacenter.ts'
 import type { RegistryContext } from '../../../api/reading/registry-context.ts'
 import type { Run } from '../../../api/routing/route.ts'
 
-export interface MeshContext extends RegistryContext, Pick<MeshOptions, 'agentsBelow'> {
+export interface MeshContext extends RegistryContext {
   readonly primaryDatacenter: string
   /** The DNS domain. */
   readonly domain: string
@@ -25,8 +25,6 @@ export interface MeshOptions {
   /** The default for intentions. If absent, the ACL default policy applies. */
   readonly defaultPolicy?: () => MeshContext['defaultPolicy']
   readonly domain?: string
-  /** The names of the agents that do not support a format level. */
-  readonly agentsBelow?: ((level: number) => readonly string[]) | undefined
 }
 
 export function meshContext(core: RegistryContext, options: MeshOptions): MeshContext {
@@ -35,7 +33,6 @@ export function meshContext(core: RegistryContext, options: MeshOptions): MeshCo
     ...core,
     primaryDatacenter,
     domain,
-    agentsBelow: options.agentsBelow,
     get defaultPolicy() {
       return options.defaultPolicy?.() ?? core.defaultPolicy
     },

@@ -39,11 +39,7 @@ function explainRoot({ roots, nowMs }: Facts): Finding {
   const root = roots.value.roots.find(({ active }) => active)
   // The placeholder root, for tools that wait for one, was not created by a log entry.
   if (!root || root.createIndex <= 1)
-    return certificates(
-      'failed',
-      'there is no CA yet',
-      "it needs format level 4; 'proconsul info' on the leader reports other reasons",
-    )
+    return certificates('failed', 'there is no CA yet', "'proconsul info' on the leader reports why")
   const leftMs = root.notAfterMs - nowMs
   const remedy = "rotate it with 'proconsul connect ca set-config'"
   if (leftMs <= 0) return certificates('failed', `the root expired ${roughly(-leftMs)} ago`, remedy)

@@ -67,7 +67,7 @@ function explainLocal({ streams, nowMs }: Facts, { instance }: Party, use: Use):
 function withoutStream({ id, kind }: Instance, isPartial: boolean): Finding {
   if (isPartial)
     return envoy('unknown', `the token sees no proxy that runs as ${id}`, 'use a token with agent:read')
-  const message = `no proxy is connected as ${id}; one may be running with older rules, or on a release that does not report its status`
+  const message = `no proxy is connected as ${id}; one may be running with older rules, or without reporting its status`
   const command = `proconsul connect ${kind === 'connect-proxy' ? 'proxy' : 'envoy'} -proxy-id=${shellWord(id)}`
   return envoy('unknown', message, `start or restart it: ${command}`)
 }

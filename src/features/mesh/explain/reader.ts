@@ -58,9 +58,7 @@ export class Reader {
     if (!reply) return { problem: from === 'agent' ? 'no response in time' : 'no server responded in time' }
     const marks = { isPartial: mayHide || isPartial(reply) }
     if (reply.status === 404)
-      return absent
-        ? { ...absent, ...marks }
-        : { problem: 'this agent or its servers are too old to report this' }
+      return absent ? { ...absent, ...marks } : { problem: 'this agent does not report this' }
     try {
       return { value: decode(decodeJson(reply), reply), ...marks }
     } catch (error) {

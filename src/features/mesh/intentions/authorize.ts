@@ -77,7 +77,7 @@ function identityIn(uri: string): ServiceIdentity {
 function headerOf({ headers }: ApiReply, name: string): string {
   const value = headers[name]
   if (value) return value
-  const reason = 'The servers have no service mesh yet; wait for a leader, or upgrade them to this release'
+  const reason = 'The servers have no service mesh yet; wait for a leader'
   throw failure('api.failed', { reason })
 }
 

@@ -1,5 +1,4 @@
 /** The log command that changes one source of an entry, so that writers of different sources never overwrite each other. Pure. */
-import { gates } from '../../../base/format-level.ts'
 import type { CommandDeclaration } from '../../../state/schema/table.ts'
 import { applyEntryChanges, entryGrowth, type EntryChange } from '../writes/apply.ts'
 import {
@@ -36,7 +35,6 @@ declare module '../../../state/commands/command.ts' {
 export const changeIntention: CommandDeclaration<ChangeIntentionCommand> = {
   type: 'change-intention',
   number: 105,
-  level: gates.configEntries,
   meter: 'config_entry.apply',
   apply(command, state, index) {
     const change = entryChangeOf(command, entriesOf(state).get('service-intentions', command.destination))

@@ -2,7 +2,6 @@
 import type { Call } from '../../../api/call.ts'
 import { read, type RegistryContext } from '../../../api/reading/registry-context.ts'
 import type { Visibility } from '../../../api/reading/visibility.ts'
-import { gates } from '../../../base/format-level.ts'
 import { compareText } from '../../../base/order.ts'
 import { filterInSteps } from '../../../base/steps.ts'
 import { encodeRows } from '../../../consul-json/encode.ts'
@@ -39,11 +38,6 @@ export function listAllowed(context: RegistryContext, call: Call): Promise<ApiRe
   const { state } = context.registry
   const { rest: service, query } = call
   if (service === '') throw refusal('Missing service name')
-  // Below this level, a freed address goes to the next new name.
-  if (state.formatLevel < gates.transparentProxies)
-    throw refusal(
-      `transparent proxies need format level ${gates.transparentProxies}, but the cluster is at ${state.formatLevel}; upgrade all servers, and remove their format_level`,
-    )
   const defaultAllow = (query.first('default-policy') ?? context.defaultPolicy) === 'allow'
   return read(context, call, {
     query: allowedQuery(state, { service, defaultAllow, meshGatewayMode: query.first('mesh-gateway') ?? '' }),

@@ -1,5 +1,4 @@
 /** Lists, matches and checks intentions. */
-import { gates } from '../../../base/format-level.ts'
 import { ownerOf, type Call } from '../../../api/call.ts'
 import type { Fields } from '../../../api/filter/fields.ts'
 import { filterOf } from '../../../api/filter/filter.ts'
@@ -115,21 +114,19 @@ export function matchIntentions(context: RegistryContext, call: Call): Promise<A
     throw refusal(`${given.length} names are given; request at most ${namesMax} at a time`)
   const names = given.map((name) => localName('name', name))
   const { state } = context.registry
-  // Responses keep the 0.3.0 format as long as a server may still run that release.
-  const none = state.formatLevel < gates.configEntries ? [] : null
   const find = by === 'source' ? entriesNaming : entriesGuarding
   const listOf = (entries: readonly ServiceIntentions[], name: string): unknown => {
     const isFrom = (source: IntentionSource): boolean =>
       !source.peer && (source.name === name || source.name === wildcard)
     const found = intentionsOf(entries, by === 'source' ? isFrom : undefined)
-    return found.length > 0 ? found.map(intention.toJson) : none
+    return found.length > 0 ? found.map(intention.toJson) : null
   }
   const matches = selectEntries(state, `match ${by} ${JSON.stringify(given)}`, (entries) =>
     names.map((name) => find(entries, name)),
   )
   return read(context, call, {
     query: joined('', [matches, trustDomainQuery(state)], (both) => both),
-    form: `${context.defaultPolicy}${none ? ' empty' : ''}`,
+    form: context.defaultPolicy,
     cacheable: true,
     visible: visibleToAll,
     permission: () =>
@@ -176,7 +173,7 @@ export function getByNames(context: RegistryContext, call: Call): Promise<ApiRep
 
 export function getById(context: RegistryContext, call: Call): Promise<ApiReply> {
   const id = call.rest
-  if (id !== '' && !isUuid(id) && context.registry.state.formatLevel >= gates.configEntries) {
+  if (id !== '' && !isUuid(id)) {
     const reason = `UUID must be 36 characters, got ${JSON.stringify(id)}; to give names, use /v1/connect/intentions/exact`
     throw failure('api.bad-request', { reason })
   }

@@ -2,7 +2,6 @@
  * A server's default for calls that no intention covers. Trial mode keeps the one that was in force before it, so leaders record theirs.
  * Metadata is immutable, so each change is a new key. It also outlasts a restore, which therefore never opens the mesh.
  */
-import { gates } from '../../../base/format-level.ts'
 import type { Logger } from '../../../base/logger.ts'
 import type { AgentConfig } from '../../../config/config.ts'
 import type { Registry } from '../../../ports/registry.ts'
@@ -15,7 +14,7 @@ type State = Pick<Registry['state'], 'metadata'>
 /** Servers with different settings change the record at each election. Beyond this, it stays at `deny`. */
 const changesMax = 1_000
 
-/** Without a record, trial mode denies, as in release 0.6.0. */
+/** Without a record, trial mode denies. */
 function recorded(state: State): { readonly count: number; readonly policy: DefaultPolicy } {
   let count = 0
   while (state.metadata(`intention-default ${count + 1}`) !== undefined) count++
@@ -41,7 +40,6 @@ export function recordDefault(
   const value = configured(config)
   return {
     purpose: 'record the default for intentions',
-    level: gates.trialIntentions,
     async run() {
       const { count, policy } = recorded(registry.state)
       if (value === undefined && policy === 'allow')

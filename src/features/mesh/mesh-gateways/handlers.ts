@@ -7,7 +7,6 @@ import { readInstances } from '../../../api/v1/health.ts'
 import { filterInSteps } from '../../../base/steps.ts'
 import { encodeJson, encodeRows } from '../../../consul-json/encode.ts'
 import type { ApiReply } from '../../../ports/request.ts'
-import { formatLevelTopic } from '../../../state/topics.ts'
 import { derivedQuery } from '../catalog/derived-query.ts'
 import { allLinks } from '../catalog/links.ts'
 import { areModesOn, pauseTable } from '../entries/gateway-modes.ts'
@@ -53,11 +52,9 @@ export const listServices: Handler = (context, call) => {
 
 export const readModes: Handler = (context, call) => {
   const { state } = context.registry
-  // The format level has no index, so it is part of the key, or a response from the previous level would be reused.
-  const query = state.table(pauseTable).select(`modes ${state.formatLevel}`, () => areModesOn(state))
   return read(context, call, {
     cacheable: true,
-    query: { ...query, topics: [...query.topics, formatLevelTopic] },
+    query: state.table(pauseTable).select('modes', () => areModesOn(state)),
     form: '',
     visible: visibleToAll,
     encode: (Enabled) => encodeJson({ Enabled }),

@@ -1,5 +1,4 @@
 /** Enables mesh gateway modes if that affects no traffic, and otherwise shows operators how to enable them. */
-import { gates } from '../../../base/format-level.ts'
 import type { Condition } from '../../../base/condition.ts'
 import { forEachInSteps, runSteps } from '../../../base/steps.ts'
 import type { Registry } from '../../../ports/registry.ts'
@@ -24,7 +23,6 @@ export function endUnneededPause(
   const { state } = registry
   return {
     purpose: 'enable mesh gateway modes',
-    level: gates.meshGateways,
     topics: state.table(pauseTable).all().topics,
     async run() {
       if (!isPaused(state)) return Infinity

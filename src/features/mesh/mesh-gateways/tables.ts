@@ -1,13 +1,13 @@
 /** Keeps gateway modes disabled for entries that release 0.4.0 stored, after an upgrade or a restore. Pure. */
-import { gates } from '../../../base/format-level.ts'
 import { field, record, stamps } from '../../../records/record.ts'
 import { text } from '../../../records/types.ts'
+import { ruleLevels } from '../../../state/rule-levels.ts'
 import { table, type Table } from '../../../state/schema/table.ts'
 import { pauseKey, pauseTable } from '../entries/gateway-modes.ts'
 import { entryTable } from '../entries/table.ts'
 
-/** Below this format level there was no mesh. A new cluster skips this level. */
-const levelWithoutEffect = gates.configEntries
+/** The only format level with a mesh but no gateway modes. A new cluster skips it. */
+const levelWithoutEffect = ruleLevels.meshGateways - 1
 
 export const tables: readonly Table[] = [
   table({
@@ -17,7 +17,7 @@ export const tables: readonly Table[] = [
     command: 175,
     check: () => undefined,
     snapshotKind: 175,
-    level: gates.meshGateways,
+    level: ruleLevels.meshGateways,
     consul: 'none',
     isDerived: true,
     lostAs: 'pauses of mesh gateways',

@@ -81,7 +81,7 @@ export class Proxies implements Completer {
     if (typeof defaults === 'string') return defaults
     const { proxy, ...others } = mergeDefaults(service, withoutCentralMode(defaults))
     const { shown, warning } = this.#withExposedChecks(service, proxy)
-    // The catalog would reject an invalid result. A definition file written for 0.3.0 may already be invalid by itself.
+    // The catalog would reject an invalid result. A saved registration may already be invalid by itself.
     const fault = meshFault({ ...others, proxy: shown })
     const unsupported = unsupportedSetting(proxy) ?? ignoredMode(service, defaults)
     this.#warn(id, fault ?? unsupported ?? warning ?? proxyWarnings({ ...others, proxy })[0])
@@ -199,8 +199,8 @@ export class Proxies implements Completer {
 }
 
 /**
- * Entries from Consul may have the transparent mode, which release 0.10.0 ignored. If an upgrade brought it into
- * effect, all sidecars of a host would compete for one port, and Envoy would reject all listeners but the first.
+ * Entries from Consul may have the transparent mode. If it took effect, all sidecars of a host would compete
+ * for one port, and Envoy would reject all listeners but the first.
  */
 function withoutCentralMode(defaults: ResolvedDefaults): ResolvedDefaults {
   return defaults.mode === 'transparent' ? { ...defaults, mode: '' } : defaults

@@ -1,5 +1,4 @@
 /** Backfills `proxy` and `connect` for the services that Consul agents registered below format level 4. */
-import { gates } from '../../../base/format-level.ts'
 import { TimeSlice } from '../../../base/steps.ts'
 import type { Registry } from '../../../ports/registry.ts'
 import { withSentProxy } from '../../../records/service.ts'
@@ -11,7 +10,6 @@ export const open = async ({ registry }: ServerPorts): Promise<FeatureOnServer> 
   whileLeader: (repeat) =>
     repeat({
       purpose: "add the proxies of Consul's agents to the mesh",
-      level: gates.serviceFields,
       run: (leading) => upgradeProxies(registry, () => leading.cancelled),
     }),
 })

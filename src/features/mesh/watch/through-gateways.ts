@@ -34,10 +34,7 @@ export function gatewaysQuery(datacenter: string, own: string): Query<Gateways> 
     subject: `the instances of ${name}`,
     target: `${gatewaysPath}?stale${isRemote ? `&dc=${encodeURIComponent(datacenter.toWellFormed())}` : ''}`,
     mayMissToken: isRemote,
-    mayBeAbsent: true,
     decode(reply) {
-      if (reply.status === 404)
-        return { endpoints: [], problem: `${name} cannot be found; upgrade the servers there` }
       const endpoints = endpointsOf(decodeJson(reply) as HealthRow[] | null, { onlyPassing: false, isRemote })
       if (endpoints.length > 0 || !isPartial(reply)) return { endpoints }
       return { endpoints, problem: `the token may not read ${name}; it needs service:read and node:read` }

@@ -50,8 +50,7 @@ function readAllowed(reading: Reading, { proxy, intentions }: Caller): readonly 
   const answer = reading.read(allowedQuery(proxy, intentions))
   if (answer.is !== 'known') {
     if (answer.is !== 'pending') reading.holdBack(proxy.destinationServiceName, answer.problem)
-    // Older servers lack the endpoint. That says nothing about the list, so it counts as a late answer.
-    reading.optional(answer.is === 'absent' ? { ...answer, is: 'late' } : answer)
+    reading.optional(answer)
     return undefined
   }
   if (answer.isPartial)

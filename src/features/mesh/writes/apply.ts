@@ -1,5 +1,4 @@
 /** Changes several config entries atomically. Pure. */
-import { gates } from '../../../base/format-level.ts'
 import type { CommandResult } from '../../../state/commands/command.ts'
 import type { StateView, StateWriter } from '../../../state/schema/table.ts'
 import { sameContent } from '../../../state/tables/same-content.ts'
@@ -8,7 +7,6 @@ import { checkEntries } from '../chain/check.ts'
 import { configEntry, entryLabel } from '../entries/entry.ts'
 import type { ChangedEntry, ConfigEntry, EntryData, EntryId } from '../entries/entry.ts'
 import { isApiGatewayKind } from '../entries/kinds/api-gateway.ts'
-import { hasCurves } from '../entries/kinds/mesh.ts'
 import { entriesOf, entryTable } from '../entries/table.ts'
 
 /** With `cas`, the entry must have this ModifyIndex; 0 means that it must not exist. */
@@ -34,16 +32,6 @@ declare module '../../../state/commands/command.ts' {
 }
 
 export const entriesMax = 100_000
-
-export function levelOfEntry(entry: EntryId): number {
-  if (hasCurves(entry)) return gates.meshCurves
-  return isApiGatewayKind(entry.kind) ? gates.apiGateways : gates.configEntries
-}
-
-export function levelOfChanges({ type, changes }: ChangeEntriesCommand): number {
-  if (changes.some((change) => 'put' in change && hasCurves(change.put))) return gates.meshCurves
-  return type === 'change-gateway-entries' ? gates.apiGateways : gates.configEntries
-}
 
 export function changeEntries(changes: readonly EntryChange[], countMax = entriesMax): ChangeEntriesCommand {
   const isNewer = changes.some((change) => 'put' in change && isApiGatewayKind(change.put.kind))

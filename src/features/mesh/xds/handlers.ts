@@ -83,7 +83,7 @@ function filesJson({ status }: ProxyRow, files: XdsContext['files']): Pick<Strea
   return CertificateFiles.length > 0 ? { CertificateFiles } : {}
 }
 
-/** Clients written for 0.4.0 treat each row as an open xDS stream, which has a service only once it has a configuration. */
+/** Without `?all`, each row is an open xDS stream, which has a service only once it has a configuration. */
 function asStream(row: ProxyRow): ProxyRow[] {
   const { status, isConnected } = row
   if (!isConnected || status.dialect === 'http') return []

@@ -23,7 +23,7 @@ export interface XdsListeners {
 
 const connectionsMax = 16_384
 
-/** Never rejects: a port that cannot be opened had no effect in 0.3.0, and must not stop the agent now. */
+/** Never rejects: a port that cannot be opened must not take the agent's services down with it. */
 export async function openListeners(
   agent: AgentBasics,
   ports: ServingPorts,

@@ -77,7 +77,7 @@ function newSharedNames(
   return [...names]
 }
 
-/** Empty if nothing changes, because a cluster below format level 10 cannot store even an empty list. */
+/** Empty if nothing changes. */
 function listingPatch(
   { rights }: Call,
   before: Peering,

@@ -26,7 +26,7 @@ export async function listExported(context: ExportsContext, call: Call): Promise
   const headers = await waitFor(context, call, changesOfExports(state, place))
   // Resolving `*` takes long with many services and peers, so it comes after the check of permissions.
   const inEntry = listedByEntry(state, place)
-  // Release 0.3.0 gave everyone the empty list.
+  // An empty list reveals nothing, so it needs no permission.
   if (exportsAny(state, inEntry)) rights.require('mesh', 'read')
   const ofEntry = resolved(state, inEntry)
   const lists = listedByPeerings(state)

@@ -65,7 +65,7 @@ export async function listImported(context: PeeringContext, call: Call): Promise
   const { rights } = call
   const headers = await waitFor(context, call, changesOfImports(context.registry.state))
   const all = context.peerings.all()
-  // Consul asks for mesh:read. Earlier releases gave everyone the empty list.
+  // Consul asks for mesh:read. An empty list reveals nothing, so it needs no permission.
   if (all.length > 0 && !rights.allows('mesh', 'read')) rights.require('peering', 'read')
   const rows: { readonly Service: string; readonly SourcePeer: string }[] = []
   const names = new VisibleNames(rights)

@@ -41,7 +41,7 @@ export async function storePeering(
   throw failure('api.busy', { reason: `the peering ${name} keeps changing` })
 }
 
-/** Rejects as a change would now: below format level 9, or during a restore. No peering has this ID, so nothing is deleted. */
+/** Rejects as a change would now, for example during a restore. No peering has this ID, so nothing is deleted. */
 export async function requireWritable({ registry }: PeeringContext, name: string): Promise<void> {
   await registry.write({ type: 'change-peering', verb: 'delete', name, id: '' })
 }

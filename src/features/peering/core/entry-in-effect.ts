@@ -14,7 +14,7 @@ export function placeOf(namespace: string | undefined, isPrimary: boolean): Plac
   return isPrimary ? 'primary' : 'secondary'
 }
 
-/** Without a claim, as below format level 10, the role decides as in 0.10.0. */
+/** Until the leader has stored a claim, as in the data of release 0.10.0, the role decides. */
 export function isEntryInEffect(state: StateReader, place: Place): boolean {
   if (place === 'other-namespace') return false
   if (exportsClaim(state)) return claimedExports(state) !== undefined

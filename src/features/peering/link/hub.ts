@@ -121,7 +121,7 @@ export class Hub implements AcceptorPorts {
     return this.#callees().find(({ peering }) => serverNameOf(peering.id) === serverName)
   }
 
-  /** Where peers reach the servers of this datacenter. Older dialers wait for each in turn, so the WAN addresses come last. */
+  /** Where peers reach the servers of this datacenter. A peer may wait for each in turn, so the WAN addresses come last. */
   addresses(): readonly string[] {
     const { servers } = this.#namespaces.root.raft()
     const lan = servers.flatMap((server) => this.#addressesOf(server))

@@ -1,6 +1,5 @@
 /** The links of one namespace. The leader compares them with the peerings, and stores each change of their state. */
 import type { Clock } from '../../../base/clock.ts'
-import { gates } from '../../../base/format-level.ts'
 import type { Logger } from '../../../base/logger.ts'
 import { stopAll, type Stop } from '../../../base/stop.ts'
 import type { Namespaces } from '../../../ports/namespaces.ts'
@@ -86,7 +85,6 @@ export class Links {
     this.#repeat = repeat
     const stopTask = repeat({
       purpose: 'keep peerings connected',
-      level: gates.peering,
       topics: registry.state.table(peeringTable).all().topics,
       // Without peerings, no timer runs.
       get pauseMs() {

@@ -1,6 +1,5 @@
 /** Deletes the rows of peerings that were deleted or terminated. Readers have stopped seeing them already. */
 import type { Cancellation } from '../../../base/cancellation.ts'
-import { gates } from '../../../base/format-level.ts'
 import type { Registry } from '../../../ports/registry.ts'
 import type { LeaderTask } from '../../../server/leader/task-loop.ts'
 import { importKey, importTable } from '../state/imports.ts'
@@ -14,7 +13,6 @@ export function sweepTask(registry: Pick<Registry, 'state' | 'write'>): LeaderTa
   const peerings = state.table(peeringTable)
   return {
     purpose: 'delete the imports of former peers',
-    level: gates.peering,
     topics: peerings.all().topics,
     async run(leading) {
       for (const peer of state.table(importTable).rows().valuesOf('peer'))

@@ -91,7 +91,7 @@ export function peerReadHandlers(namespaces: AllNamespaces): Handlers<RegistryCo
 /**
  * An unknown peer has no services, as in Consul. But a datacenter without any peering refuses: `migrate` carries no
  * peerings, and until they are created again, an empty list would make templates overwrite their good files.
- * Agents of Consul get the empty list even then, as in 0.9.0, or templates that name a peer would stop following
+ * Agents of Consul get the empty list even then, or templates that name a peer would stop following
  * their local services.
  */
 async function answerForPeer(

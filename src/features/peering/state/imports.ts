@@ -1,5 +1,4 @@
 /** The instances that peers have exported to one namespace. They never enter the catalog. Pure. */
-import { gates } from '../../../base/format-level.ts'
 import { nodeFields } from '../../../records/node.ts'
 import { field, record, stamps } from '../../../records/record.ts'
 import { serviceFields } from '../../../records/service.ts'
@@ -72,7 +71,6 @@ declare module '../../../state/commands/command.ts' {
 const changeImports: CommandDeclaration<ChangeImports> = {
   type: 'change-imports',
   number: 201,
-  level: gates.peering,
   growth: ({ put, removed }, state) => state.rows(importTable).growth(put, removed),
   mayUseReserve: ({ isReplacement }) => isReplacement,
   apply({ name, id, put, statuses = [], removed, arrived }, state, index) {
@@ -97,7 +95,6 @@ const changeImports: CommandDeclaration<ChangeImports> = {
 const sweepImports: CommandDeclaration<SweepImports> = {
   type: 'sweep-imports',
   number: 202,
-  level: gates.peering,
   growth: () => 0,
   apply({ keys }, state, index) {
     const peerings = state.rows(peeringTable)
@@ -123,7 +120,6 @@ export const importTable: Table<ImportedInstance, never, Group> = table<Imported
   },
   command: [changeImports, sweepImports],
   snapshotKind: 201,
-  level: gates.peering,
   consul: 'none',
   isDerived: true,
   decodedAs: 'ImportedInstance',

@@ -1,5 +1,4 @@
 /** The peerings of one namespace, with their secrets. Pure. */
-import { gates } from '../../../base/format-level.ts'
 import { field, internal, optional, record, stamps } from '../../../records/record.ts'
 import { choice, count, flag, labels, text, texts, type TypeOf } from '../../../records/types.ts'
 import type { Command } from '../../../state/commands/command.ts'
@@ -163,7 +162,7 @@ declare module '../../../state/commands/command.ts' {
   }
 }
 
-/** A listing ends with its share, also if the writer is of release 0.10.0, and knows nothing of listings. */
+/** A listing ends with its share, also if the command does not mention the listings. */
 function listingOnlyShared(each: Unstamped<Peering>): Unstamped<Peering> {
   if (!each.listedNames) return each
   const { listedNames: given, ...rest } = each
@@ -174,8 +173,6 @@ function listingOnlyShared(each: Unstamped<Peering>): Unstamped<Peering> {
 const changePeering: CommandDeclaration<ChangePeering> = {
   type: 'change-peering',
   number: 200,
-  level: gates.peering,
-  levelFor: ({ patch }) => (patch?.listedNames ? gates.listedNames : gates.peering),
   growth({ verb, name, id, patch }, state) {
     if (verb === 'delete') return 0
     const rows = state.rows(peeringTable)
@@ -230,8 +227,6 @@ export const peeringTable: Table<Peering, never, 'shared'> = table<Peering, neve
   groups: { shared: ({ sharedNames }) => sharedNames },
   command: [changePeering],
   snapshotKind: 200,
-  level: gates.peering,
-  dispensable: { listedNames: gates.listedNames },
   consul: 'none',
   decodedAs: 'Peering',
   keepsNamespace: true,

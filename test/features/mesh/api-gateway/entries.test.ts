@@ -9,7 +9,7 @@ import { debugConfigOf } from '../../../../src/agent/debug-config.ts'
 import { Conversion, type Omission } from '../../../../src/archive/consul/index.ts'
 import { inConsulFormat } from '../../../../src/archive/consul/to-consul.ts'
 import { silentLogger, type Logger } from '../../../../src/base/logger.ts'
-import { bootstrapEntries, usableEntries } from '../../../../src/features/mesh/config-api/bootstrap.ts'
+import { usableEntries } from '../../../../src/features/mesh/config-api/bootstrap.ts'
 import { entryFindings } from '../../../../src/features/mesh/config-api/consul/findings.ts'
 import { UnusableEntries } from '../../../../src/features/mesh/config-api/unusable.ts'
 import { replicatedEntries } from '../../../../src/features/mesh/config-api/replication.ts'
@@ -23,7 +23,6 @@ import { allTables, newStore } from '../../../support/new-store.ts'
 import { OpensslAuthority } from '../../../support/openssl.ts'
 import { routes } from '../../../support/routes.ts'
 import { replicationOf } from '../../../support/replication.ts'
-import { repeatOn } from '../../../support/task-loop.ts'
 import { contentOf, defaults, entryWorld } from '../entries/entry-world.ts'
 import {
   allHttp,
@@ -345,13 +344,11 @@ describe('a private key', () => {
     await clock.advanceUntil(() => warnings.length > 0)
     expect([secondary.labels(), warnings]).toEqual([
       ['service-defaults/a'],
-      [expect.stringContaining('level 5')],
+      [expect.stringContaining('was replicated without its key')],
     ])
 
-    registry.apply({ type: 'raise-format-level', level: 5 })
     await primary.put(defaults('b'))
     await hasCopies('service-defaults/b')
-    await clock.advanceUntil(() => warnings.some((each) => each.includes('was replicated without its key')))
     expect(secondary.labels()).not.toContain('inline-certificate/shop')
 
     control.set('reader', rules.root)
@@ -361,32 +358,8 @@ describe('a private key', () => {
   })
 })
 
-test('only a write of the new kinds needs format level 5', () => {
-  const { schema } = newStore()
-  const levelOf = (...entries: readonly object[]): number =>
-    schema.levelFor(changeEntries(entries.map((entry) => ({ put: decodeEntry(entry) }))))
-  expect([levelOf(allHttp), levelOf(allHttp, tcpRoute('db'))]).toEqual([4, 5])
-})
-
-test('bootstrap creates the older kinds at level 4, and the new ones at level 5', async () => {
-  const { registry, clock, labels } = entryWorld()
-  const parts = {
-    registry,
-    tools: { log: silentLogger },
-    settings: { defaultPolicy: 'deny', domain: 'consul' },
-  } as const
-  const task = bootstrapEntries(parts, await usableEntries([gateway(web()), allHttp], silentLogger))
-  registry.apply({ type: 'raise-format-level', level: 4 })
-  onTestFinished(repeatOn(registry.state, clock, silentLogger)(task))
-  await clock.advanceUntil(() => labels().length > 0)
-  expect(labels()).toEqual(['proxy-defaults/global'])
-  registry.apply({ type: 'raise-format-level', level: 5 })
-  await clock.advanceUntil(() => labels().includes('api-gateway/edge'))
-})
-
 test('every kind survives the way to Consul and back', async () => {
   const { put, registry } = entryWorld()
-  registry.apply({ type: 'raise-format-level', level: 5 })
   const Filters = { TimeoutFilter: { RequestTimeout: '2s' }, Headers: [{ Add: { a: 'b' } }] }
   await put(
     certificate,

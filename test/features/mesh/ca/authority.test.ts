@@ -25,18 +25,13 @@ function ownRoot(constraints = 'CA:TRUE'): { PrivateKey: string; RootCert: strin
 /** OpenSSL has dated its certificate by the real clock. */
 const catchUp = (world: CaWorld): Promise<void> => world.pass(Date.now() - world.nowMs() + 1)
 
-test('below level 4 nothing is written, and then the real root replaces the placeholder in the same trust domain', async () => {
-  const world = new CaWorld({ level: 3 })
-  world.registry.apply({
-    type: 'set-metadata',
-    key: 'mesh-root',
-    value: await createMeshRoot(clusterId, Date.now()),
-  })
+test('the real root replaces the placeholder of old data, in the same trust domain', async () => {
+  const value = await createMeshRoot(clusterId, Date.now())
+  const world = new CaWorld()
+  world.registry.apply({ type: 'set-metadata', key: 'mesh-root', value })
   const before = await world.roots()
-  expect(await world.waitFor(world.askLeaf('web'), 1_000)).toMatchObject(refusal('format level 4'))
   expect(world.root).toBeUndefined()
   const waiting = ask(world.server, 'GET /v1/connect/ca/roots?index=1')
-  world.registry.apply({ type: 'raise-format-level', level: 4 })
   const after = roots.fromJson((await waiting).json)
   expect(after).toMatchObject({
     trustDomain: before.trustDomain,
@@ -169,7 +164,6 @@ test('an invalid configuration names the field, shows no key, and changes nothin
   expect(await world.configure({}, { Provider: 'aws-pca' })).toMatchObject(
     refusal('"aws-pca" is not supported'),
   )
-  expect(await world.configure({}, { Provider: 'vault' })).toMatchObject(refusal('needs format level 5'))
   expect(await world.configure({}, { State: { a: 'b' } })).toMatchObject(refusal('read-only'))
   expect(world.registry.index).toBe(index)
 })

@@ -18,7 +18,8 @@ const issuing = company.issuingAuthority()
 
 /** OpenSSL has dated its certificates by the real clock. */
 const catchUp = (world: CaWorld): Promise<void> => world.pass(Date.now() - world.nowMs() + 1)
-const startingWith = (config: OwnRoot): CaWorld => new CaWorld({ initial: { provider: 'consul', config } })
+const startingWith = (config: OwnRoot): CaWorld =>
+  new CaWorld({ initial: { provider: 'consul', config: { ...config } } })
 
 /** As the files for gRPC have it. The checks of these tests need a self-signed root too. */
 async function identityOf(world: CaWorld, service: string): Promise<Identity> {

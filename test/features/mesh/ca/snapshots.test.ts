@@ -21,8 +21,8 @@ import { allTables } from '../../../support/new-store.ts'
 import { FakeVault, useVault } from './fake-vault.ts'
 import { CaWorld, clusterId } from './world.ts'
 
-async function restoredFrom(state: Buffer, level = 4): Promise<CaWorld> {
-  const world = await CaWorld.founded({ level })
+async function restoredFrom(state: Buffer): Promise<CaWorld> {
+  const world = await CaWorld.founded()
   const conversion = new Conversion(
     allTables,
     (text) => hash('sha256', text, 'base64'),
@@ -98,18 +98,18 @@ test('with a provider that is not supported, migrate reports it, no secret is sh
 })
 
 test("a snapshot in Consul's format brings Vault along, and its intermediate goes on signing", async () => {
-  const world = await CaWorld.founded({ level: 5 })
+  const world = await CaWorld.founded()
   const vault = await FakeVault.start(world.nowMs)
   await useVault(world, vault.config)
   const state = Buffer.concat([...inConsulFormat(allTables, world.registry.state.snapshot(), 'dc1')])
-  const back = await restoredFrom(state, 5)
+  const back = await restoredFrom(state)
   expect(verdictOf({ leaf: await back.leaf('web'), roots: await world.roots() })).toBe('OK')
   expect(authorityOf(back)).toEqual(authorityOf(world))
   expect(vault.count('intermediate/generate')).toBe(1)
 })
 
 test('Vault that 0.4.0 has stored stays without effect, until its configuration is sent again', async () => {
-  const world = await CaWorld.founded({ level: 5 })
+  const world = await CaWorld.founded()
   const vault = await FakeVault.start(world.nowMs)
   await useVault(world, vault.config)
   const { roots, configuration } = authorityOf(world)

@@ -25,7 +25,7 @@ const place = { Address: 'https://vault.example.com', RootPKIPath: 'root', Inter
 const appRole = { Type: 'approle', Params: { role_id: 'role', secret_id: 'secret' } }
 
 async function start(credentialDirs: readonly string[] = []): Promise<{ world: CaWorld; vault: FakeVault }> {
-  const world = await CaWorld.founded({ level: 5, credentialDirs })
+  const world = await CaWorld.founded({ credentialDirs })
   return { world, vault: await FakeVault.start(world.nowMs) }
 }
 

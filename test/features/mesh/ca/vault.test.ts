@@ -2,7 +2,6 @@
 import { X509Certificate } from 'node:crypto'
 import { expect, test } from 'vitest'
 import { authorityIn } from '../../../../src/features/mesh/ca/authority.ts'
-import { agentsWithoutProof } from '../../../../src/features/mesh/ca/server.ts'
 import { decodeEntry } from '../../../../src/features/mesh/entries/decode.ts'
 import { changeEntries } from '../../../../src/features/mesh/writes/apply.ts'
 import { ask } from '../../../support/api-world.ts'
@@ -11,7 +10,7 @@ import { FakeVault, useVault } from './fake-vault.ts'
 import { CaWorld, clusterId, hourMs } from './world.ts'
 
 async function withVault(more: object = {}): Promise<{ world: CaWorld; vault: FakeVault }> {
-  const world = await CaWorld.founded({ level: 5 })
+  const world = await CaWorld.founded()
   const vault = await FakeVault.start(world.nowMs)
   await useVault(world, { ...vault.config, ...more })
   return { world, vault }
@@ -38,7 +37,7 @@ test('Vault signs the leaves, and the cluster keeps no key', async () => {
 })
 
 test('no handshake is refused on the way to Vault, to another root there, and back', async () => {
-  const world = await CaWorld.founded({ level: 5 })
+  const world = await CaWorld.founded()
   const vault = await FakeVault.start(world.nowMs)
   const all = [await world.identity('first')]
   await useVault(world, vault.config)
@@ -144,7 +143,7 @@ test('a new default root in Vault counts only after set-config', async () => {
 })
 
 test('a refused intermediate changes nothing, and leaves no key in Vault', async () => {
-  const world = await CaWorld.founded({ level: 5 })
+  const world = await CaWorld.founded()
   const vault = await FakeVault.start(world.nowMs)
   const { index } = world.registry
   vault.forbidden = /sign-intermediate/
@@ -182,37 +181,20 @@ test('a host that Vault does not accept is left out, so the gateway still gets a
   expect(new X509Certificate(certPem).subjectAltName?.match(/DNS:[^,]+/g)).toEqual(['DNS:a-b.example.com'])
 })
 
-test('agents of 0.4.0 keep the cluster from changing to Vault, and one that joins later is told why it gets no leaf', async () => {
-  const world = await CaWorld.founded({ level: 5 })
+test('Vault signs no public key without a proof', async () => {
+  const world = await CaWorld.founded()
   const vault = await FakeVault.start(world.nowMs)
   await world.leaf('web')
-  world.agentsWithoutProof = ['web-1']
-  expect((await world.configure(vault.config, { Provider: 'vault' })).text).toContain('upgrade web-1 first')
-  world.agentsWithoutProof = []
   await useVault(world, vault.config)
   const reply = await ask(world.server, 'POST /v1/internal/connect/ca/sign', {
     body: world.sent[0]?.body ?? '',
   })
-  expect(reply).toMatchObject({ status: 400, text: expect.stringContaining('upgrade the requesting agent') })
-})
-
-test('servers of 0.4.0 in other datacenters count too, but only for the primary one', () => {
-  const poolOf = (...members: (readonly [name: string, dc: string, format: string])[]): never =>
-    ({
-      members: () =>
-        members.map(([name, dc, format]) => ({ name, status: 'alive', tags: { dc, format, proconsul: '' } })),
-    }) as never
-  const cluster = {
-    pool: poolOf(['a', 'dc1', '4']),
-    wan: poolOf(['a.dc1', 'dc1', '4'], ['b.dc2', 'dc2', '4'], ['c.dc2', 'dc2', '5']),
-  }
-  expect(agentsWithoutProof(cluster, { datacenter: 'dc1', primaryDatacenter: 'dc1' })).toEqual(['a', 'b.dc2'])
-  expect(agentsWithoutProof(cluster, { datacenter: 'dc1', primaryDatacenter: 'dc2' })).toEqual(['a'])
+  expect(reply).toMatchObject({ status: 400, text: expect.stringContaining('prove possession') })
 })
 
 test('a secondary datacenter stores only a configuration with which it can sign', async () => {
-  const primary = await CaWorld.founded({ level: 5 })
-  const secondary = await CaWorld.founded({ level: 5, primary })
+  const primary = await CaWorld.founded()
+  const secondary = await CaWorld.founded({ primary })
   const vault = await FakeVault.start(primary.nowMs)
   const refusal = async (IntermediatePKIPath: string): Promise<string> =>
     (await secondary.configure({ ...vault.config, IntermediatePKIPath }, { Provider: 'vault' })).text
@@ -241,8 +223,8 @@ test.each([
 ])(
   'two datacenters call each other, with Vault in the primary: %s, and in the other: %s',
   async (...inVault) => {
-    const primary = await CaWorld.founded({ level: 5 })
-    const secondary = await CaWorld.founded({ level: 5, primary })
+    const primary = await CaWorld.founded()
+    const secondary = await CaWorld.founded({ primary })
     const vault = await FakeVault.start(primary.nowMs)
     const old = await secondary.identity('old')
     if (inVault[0]) await useVault(primary, vault.config)
@@ -262,7 +244,7 @@ test('a file makes Vault the authority of a new cluster, as soon as it is unseal
   const vault = await FakeVault.start(() => nowMs())
   vault.isSealed = true
   const config = { address: vault.address, token: 's.secret', root_pki_path: 'a', intermediate_pki_path: 'b' }
-  const world = new CaWorld({ level: 5, isNew: true, initial: { provider: 'vault', config } })
+  const world = new CaWorld({ isNew: true, initial: { provider: 'vault', config } })
   nowMs = world.nowMs
   await world.until(() => world.conditions.length > 0)
   expect((await world.askLeaf('web')).text).toContain('is sealed')
@@ -274,7 +256,7 @@ test('a file makes Vault the authority of a new cluster, as soon as it is unseal
 
 test('in a cluster that exists, that file has no effect, and a condition says how to switch it on', async () => {
   const vault = await FakeVault.start(Date.now)
-  const world = new CaWorld({ level: 5, initial: { provider: 'vault', config: vault.config } })
+  const world = new CaWorld({ initial: { provider: 'vault', config: vault.config } })
   await world.until(() => world.conditions.length > 0)
   expect(world.conditions).toMatchObject([{ message: expect.stringContaining('to enable it') }])
   await world.configure({})

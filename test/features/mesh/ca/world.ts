@@ -33,7 +33,6 @@ export const hourMs = 3_600_000
 interface Options {
   readonly access?: AccessControl
   readonly initial?: CaManagerParts['initial']
-  readonly level?: number
   /** The cluster gets its ID under this leader. */
   readonly isNew?: boolean
   readonly credentialDirs?: readonly string[]
@@ -59,25 +58,16 @@ export class CaWorld {
   isConnected = true
   /** How far the clock of the server is ahead. */
   skewMs = 0
-  agentsWithoutProof: readonly string[] = []
   /** What the agent has asked the leader to sign. */
   readonly sent: { readonly body: string; readonly token: string | undefined }[] = []
 
-  constructor({
-    access,
-    primary,
-    level = 4,
-    isEnabled = true,
-    replicationToken = '',
-    ...options
-  }: Options = {}) {
+  constructor({ access, primary, isEnabled = true, replicationToken = '', ...options }: Options = {}) {
     const { registry } = this
     const clock = (this.clock = primary?.clock ?? new ManualClock())
     this.startMs = primary?.startMs ?? options.startMs ?? Date.now()
     const datacenter = primary ? 'dc2' : 'dc1'
     Object.assign(registry, { datacenter, nowMs: () => this.nowMs() + this.skewMs })
     if (primary) registry.others.set('dc1', primary.server)
-    registry.apply({ type: 'raise-format-level', level })
     const found = () =>
       registry.apply({ type: 'set-metadata', key: 'cluster-id', value: primary ? 'second' : clusterId })
     if (!options.isNew) found()
@@ -96,7 +86,6 @@ export class CaWorld {
     const asked = {
       problem: () => this.keeper.problem,
       ableToSign: this.keeper.ableToSign.bind(this.keeper),
-      agentsWithoutProof: () => this.agentsWithoutProof,
     }
     const features = [caHandlers({ ...place, ...asked, isEnabled, domain: 'consul' }, metrics)]
     const parts = { ...tools, registry, routes, access, features, addressOwnerAt: () => undefined }

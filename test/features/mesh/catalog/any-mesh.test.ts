@@ -1,6 +1,7 @@
 import fc from 'fast-check'
 import { hash } from 'node:crypto'
 import { expect, test } from 'vitest'
+import { floorLevel } from '../../../../src/base/format-level.ts'
 import { Conversion } from '../../../../src/archive/consul/index.ts'
 import { inConsulFormat } from '../../../../src/archive/consul/to-consul.ts'
 import {
@@ -28,7 +29,7 @@ import {
   sidecarOf,
 } from './world.ts'
 
-const level: Command = { type: 'raise-format-level', level: 4 }
+const level: Command = { type: 'raise-format-level', level: floorLevel }
 const name = fc.constantFrom('web', 'Web', 'db')
 const node = fc.constantFrom('n1', 'n2')
 const service = fc.oneof(

@@ -3,7 +3,6 @@ import { emptyProxy } from '../../../../src/records/proxy.ts'
 import type { Command } from '../../../../src/state/index.ts'
 import { tokens } from '../../../support/access-control.ts'
 import { ask, registryWorld } from '../../../support/api-world.ts'
-import { newStore } from '../../../support/new-store.ts'
 import { decodeReply, encodeQuestion } from '../../../support/dns-client.ts'
 import { addressesIn, dnsWorld } from '../../../dns/dns-world.ts'
 import {
@@ -25,12 +24,13 @@ function meshWorld(commands: readonly Command[], access?: Parameters<typeof regi
   const apply = (...all: readonly Command[]): void => {
     for (const command of all) expect(world.registry.apply(command).result).toEqual({ done: true })
   }
-  apply({ type: 'raise-format-level', level: 4 }, ...commands)
+  apply(...commands)
   const get = (target: string, token = '') =>
     ask(world.api, `GET /v1/${target}`, { headers: token ? { 'x-consul-token': token } : {} })
   return { ...world, apply, get, ids: async (target: string) => idsIn(await get(target)) }
 }
 
+const virtualIp = { web: '240.148.122.225', db: '240.180.110.5', legacy: '240.252.214.136' }
 const web = [register(plain('web')), register(sidecarOf('web'))]
 
 test('a service is reached through its proxies, native instances and terminating gateways', async () => {
@@ -47,7 +47,7 @@ test('a service is reached through its proxies, native instances and terminating
   expect(await ids('health/connect/web?filter=Service.Port==80')).toEqual(['n2/web'])
   expect(await ids('health/connect/web?tag=v1')).toEqual([])
   expect((await get('catalog/connect/db')).json).toMatchObject([
-    { ServiceID: 'db-proxy', ServiceTaggedAddresses: { 'consul-virtual': { Address: '240.0.0.2' } } },
+    { ServiceID: 'db-proxy', ServiceTaggedAddresses: { 'consul-virtual': { Address: virtualIp.db } } },
   ])
   expect((await get('health/connect/')).status).toBe(400)
 })
@@ -91,7 +91,7 @@ test('the wildcard of a gateway stands for the services that it can serve', asyn
     putEntry('terminating-gateway', 'out', { Services: [{ Name: '*', SNI: 'any' }, { Name: 'db' }] }),
   ])
   const link = { GatewayKind: 'terminating-gateway', ServiceKind: 'service', AutoHostRewrite: true }
-  const stamps = { Gateway: { Name: 'out' }, CreateIndex: 20, ModifyIndex: 20 }
+  const stamps = { Gateway: { Name: 'out' }, CreateIndex: 19, ModifyIndex: 19 }
   expect((await get('catalog/gateway-services/out')).json).toEqual([
     { ...link, ...stamps, Service: { Name: 'db' } },
     { ...link, ...stamps, Service: { Name: 'web' }, SNI: 'any', FromWildcard: true },
@@ -140,7 +140,7 @@ test.each([
 })
 
 test('a prepared query finds proxies with Connect or ?connect', async () => {
-  const { api, get, registry } = meshWorld(web)
+  const { api, get } = meshWorld(web)
   const found = async (query: string) =>
     idsIn({ json: ((await get(`query/q/execute${query}`)).json as { Nodes: unknown }).Nodes })
   const created = await ask(api, 'POST /v1/query', { body: { Name: 'q', Service: { Service: 'web' } } })
@@ -148,10 +148,6 @@ test('a prepared query finds proxies with Connect or ?connect', async () => {
   const body = { Name: 'q', Service: { Service: 'web', Connect: true } }
   await ask(api, `PUT /v1/query/${(created.json as { ID: string }).ID}`, { body })
   expect(await found('')).toEqual(['n1/web-proxy'])
-  // Older servers would answer it with the instances outside the mesh.
-  registry.apply(deregister(''))
-  const adoption = newStore().adoption(100)
-  expect(() => adoption.add(Buffer.concat([...registry.state.snapshot()]))).toThrow('format level 4')
 })
 
 test('a name keeps its virtual IP while anything of it is left, and agents never see it on their node', async () => {
@@ -162,12 +158,17 @@ test('a name keeps its virtual IP while anything of it is left, and agents never
   ])
   const addresses = (...names: readonly string[]) =>
     Promise.all(names.map(async (name) => (await get(`internal/mesh/virtual-ip/${name}`)).json))
-  expect(await addresses('web', 'db', 'legacy', '*')).toEqual(['240.0.0.1', '240.0.0.2', '240.0.0.3', ''])
+  expect(await addresses('web', 'db', 'legacy', '*')).toEqual([
+    virtualIp.web,
+    virtualIp.db,
+    virtualIp.legacy,
+    '',
+  ])
   expect((await get('catalog/node-services/n1')).text).not.toContain('consul-virtual')
   apply(deregister('web-proxy'), deleteEntry('service-resolver', 'db'))
-  expect(await addresses('web', 'db')).toEqual(['240.0.0.1', ''])
-  apply(deregister('web'), register(native('a')), register(native('b')), register(native('c')))
-  expect(await addresses('web', 'a', 'b', 'c')).toEqual(['', '240.0.0.1', '240.0.0.2', '240.0.0.4'])
+  expect(await addresses('web', 'db')).toEqual([virtualIp.web, ''])
+  apply(deregister('web'))
+  expect(await addresses('web')).toEqual([''])
 })
 
 test('DNS answers the names connect, ingress and virtual', async () => {
@@ -186,7 +187,7 @@ test('DNS answers the names connect, ingress and virtual', async () => {
   expect(addressesIn(await dig('web.connect.dc1', 'SRV'))).toEqual(['1 1 21000 n1.node.dc1.consul.'])
   expect(addressesIn(await dig('blue.api.connect'))).toEqual(['10.0.0.4'])
   expect(addressesIn(await dig('web.ingress'))).toEqual(['10.0.0.3'])
-  expect(addressesIn(await dig('web.virtual'))).toEqual(['240.0.0.1'])
+  expect(addressesIn(await dig('web.virtual'))).toEqual([virtualIp.web])
   const empty = [await dig('db.connect'), await dig('db.virtual'), await dig('web.virtual', 'AAAA')]
   expect(empty.map(({ code, answers }) => [code, answers])).toEqual([
     [3, []],

@@ -4,16 +4,16 @@ import { hash } from 'node:crypto'
 import { expect, test } from 'vitest'
 import { Conversion } from '../../../../src/archive/consul/index.ts'
 import { inConsulFormat } from '../../../../src/archive/consul/to-consul.ts'
-import { gates } from '../../../../src/base/format-level.ts'
 import { addressOf, hashedOffset, virtualIps } from '../../../../src/features/mesh/virtual-ips.ts'
 import type { Command, StateStore } from '../../../../src/state/index.ts'
+import { ruleLevels } from '../../../../src/state/rule-levels.ts'
 import { ask, registryWorld } from '../../../support/api-world.ts'
 import { allTables, newStore } from '../../../support/new-store.ts'
 import { deleteEntry, deregister, linking, native, plain, putEntry, register, sidecarOf } from './world.ts'
 
 const raise = (level: number): Command => ({ type: 'raise-format-level', level })
-const counting = raise(gates.transparentProxies - 1)
-const hashing = raise(gates.transparentProxies)
+const counting = raise(ruleLevels.transparentProxies - 1)
+const hashing = raise(ruleLevels.transparentProxies)
 
 function storeAfter(...commands: readonly Command[]): StateStore {
   const store = newStore()
@@ -49,20 +49,27 @@ test('the hash is part of the format, and ignores case', () => {
   expect(addressesIn(store)).toEqual({ api: '240.178.44.185', db: '240.180.110.5' })
 })
 
+test('in old logs, a new name takes the lowest free address', () => {
+  const joining = (...names: string[]) => names.map((name) => register(native(name)))
+  const freeing = [deregister('b'), deregister('a')]
+  const store = storeAfter(counting, ...joining('a', 'b', 'c'), ...freeing, ...joining('d', 'e', 'f'))
+  expect(addressesIn(store)).toEqual({ c: '240.0.0.3', d: '240.0.0.1', e: '240.0.0.2', f: '240.0.0.4' })
+})
+
 test('a counted address outlasts its service, and a hashed one leaves nothing behind', () => {
   const early = [counting, register(native('old')), register(native('gone')), deregister('gone')]
   const store = storeAfter(...early, hashing, register(native('api')), deregister('old'), deregister('api'))
   expect(addressesIn(store)).toEqual({ old: '240.0.0.1' })
 })
 
-test.each([
-  ['from the rise on, a hash', hashing, '240.180.110.5'],
-  ['below the level, the saved address', counting, '240.0.0.2'],
-])('a restored name whose address has another owner by now gets, %s', (_, level, db) => {
+test('a restored name whose address has another owner by now gets a hash', () => {
   const early = [counting, register(native('web')), register(native('db'))]
-  const store = storeAfter(...early, deregister('db'), register(native('api')), level)
+  const store = storeAfter(...early, deregister('db'), register(native('api')), hashing)
   expect(addressesIn(store)).toEqual({ web: '240.0.0.1', api: '240.0.0.2' })
-  expect(addressesIn(restoredInto(store, storeAfter(...early)))).toEqual({ web: '240.0.0.1', db })
+  expect(addressesIn(restoredInto(store, storeAfter(...early)))).toEqual({
+    web: '240.0.0.1',
+    db: '240.180.110.5',
+  })
 })
 
 test('the table has the topics of release 0.10.0, because snapshots list them', () => {
@@ -116,12 +123,8 @@ function savedByOldConsul(): StateStore {
   return restored(converted(theirs), ours.applied)
 }
 
-test.each([
-  ['in a restore at level 10', [hashing], []],
-  ['at the rise after a restore', [counting], [hashing]],
-])('the names of an old Consul get no address %s, but with their next entry', (_, before, after) => {
-  const store = restoredInto(storeAfter(...before), savedByOldConsul())
-  for (const command of after) apply(store, command)
+test('the names of an old Consul get no address in a restore, but with their next entry', () => {
+  const store = restoredInto(storeAfter(hashing), savedByOldConsul())
   expect(addressesIn(store)).toEqual({})
   apply(store, putEntry('service-intentions', 'api', { Sources: [{ Name: 'web', Action: 'allow' }] }))
   expect(addressesIn(store)).toEqual({ api: '240.178.44.185' })

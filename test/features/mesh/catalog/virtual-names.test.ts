@@ -1,6 +1,5 @@
 /** `NAME.virtual.consul` beside namespaces and peers. */
 import { expect, test } from 'vitest'
-import { newestLevel } from '../../../../src/base/format-level.ts'
 import { fixedPort, type PortRule } from '../../../../src/base/rules/namespace.ts'
 import { namespacedDns } from '../../../namespaces/dns/world.ts'
 import { imported, peersIn } from '../../peering/reads/imports.ts'
@@ -9,7 +8,6 @@ import { register, sidecarOf } from './world.ts'
 async function withSidecarOfDb(port: string | PortRule) {
   const { worlds, dig } = await namespacedDns(port)
   const { registry } = worlds.default
-  registry.apply({ type: 'raise-format-level', level: newestLevel })
   registry.apply(register(sidecarOf('db'), 'n7'))
   return { registry, dig }
 }

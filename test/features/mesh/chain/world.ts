@@ -1,5 +1,4 @@
 /** Entries for tests of chains, as users write them. */
-import { newestLevel } from '../../../../src/base/format-level.ts'
 import { changeEntries } from '../../../../src/features/mesh/writes/apply.ts'
 import { decodeEntry } from '../../../../src/features/mesh/entries/decode.ts'
 import type { ConfigEntry } from '../../../../src/features/mesh/entries/entry.ts'
@@ -33,7 +32,6 @@ export function meshWorld(access?: AccessControl): MeshWorld {
   const { registry } = world
   let ids = 0
   registry.newId = () => `00000000-0000-4000-8000-${String(++ids).padStart(12, '0')}`
-  registry.apply({ type: 'raise-format-level', level: newestLevel })
   registry.apply({ type: 'set-metadata', key: 'cluster-id', value: 'td' })
   const change = (changes: Parameters<typeof changeEntries>[0]): string | undefined => {
     const { result } = registry.apply(changeEntries(changes))

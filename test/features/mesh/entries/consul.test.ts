@@ -35,7 +35,6 @@ function importing(kind: string, Entry: object): ReturnType<typeof imported> {
 
 test('every kind survives the way to Consul and back', async () => {
   const { put, registry } = entryWorld()
-  registry.apply({ type: 'raise-format-level', level: 4 })
   await put(...accepted.map(({ given }) => given))
   const { state, omitted } = imported(inConsulFormat(allTables, registry.snapshot().content, 'dc1'))
   expect(contentOf(state)).toEqual(contentOf(registry.state))

@@ -45,7 +45,6 @@ const JWT = { Providers: [{ Name: 'okta' }] }
 test.each([
   ['Mode = "transparent" is not supported', web({ Mode: 'transparent' })],
   ['MutualTLSMode = "permissive" is not supported', web({ MutualTLSMode: 'permissive' })],
-  ['MeshGateway.Mode = "local" needs format level 5', web({ MeshGateway: { Mode: 'local' } })],
   ['EnvoyExtensions = ["builtin/lua"] is not supported', web({ EnvoyExtensions: [{ Name: 'builtin/lua' }] })],
   ['Destination = {"Addresses":["a.example"],"Port":0}', web({ Destination: { Addresses: ['a.example'] } })],
   ['RateLimits = {"config":null,"a":1}', web({ RateLimits: { config: null, a: 1 } })],

@@ -1,5 +1,6 @@
 import { expect } from 'vitest'
 import type { AccessControl } from '../../../../src/api/rights.ts'
+import { floorLevel } from '../../../../src/base/format-level.ts'
 import { entryJson, entryLabel } from '../../../../src/features/mesh/entries/entry.ts'
 import { entryTable } from '../../../../src/features/mesh/entries/table.ts'
 import type { StateReader } from '../../../../src/state/index.ts'
@@ -27,8 +28,8 @@ export function contentOf(state: StateReader): unknown {
 }
 
 /** With access control, requests have the token `root` unless they name another. */
-export function entryWorld(access?: AccessControl) {
-  const world = registryWorld({}, access)
+export function entryWorld(access?: AccessControl, level = floorLevel) {
+  const world = registryWorld({ level }, access)
   const send = (line: string, body: object | string = '', token = 'root'): ReturnType<typeof ask> =>
     ask(world.api, line, { body, headers: { 'x-consul-token': token } })
   const put = async (...entries: readonly object[]): Promise<void> => {

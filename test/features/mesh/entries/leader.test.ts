@@ -23,7 +23,7 @@ function warningsLog(): { readonly log: Logger; readonly warnings: string[] } {
   return { log: { ...silentLogger, warn }, warnings }
 }
 
-test('bootstrap waits for the format level, keeps what exists, and warns of each entry that it cannot create', async () => {
+test('bootstrap keeps what exists, and warns of each entry that it cannot create', async () => {
   const { registry, clock, labels, send } = entryWorld()
   const { log, warnings } = warningsLog()
   const given = [
@@ -37,6 +37,7 @@ test('bootstrap waits for the format level, keeps what exists, and warns of each
   ]
   const entries = await usableEntries(given, log)
   expect(warnings).toEqual([expect.stringContaining('api-gateway/in'), expect.stringContaining('kind')])
+  registry.apply(changeEntries([{ put: decodeEntry(defaults('db', 'tcp')) }]))
   onTestFinished(
     repeatOn(
       registry.state,
@@ -49,10 +50,6 @@ test('bootstrap waits for the format level, keeps what exists, and warns of each
       ),
     ),
   )
-  clock.advance(60_000)
-  expect(labels()).toEqual([])
-  registry.apply(changeEntries([{ put: decodeEntry(defaults('db', 'tcp')) }]))
-  registry.apply({ type: 'raise-format-level', level: 4 })
   await clock.advanceUntil(() => warnings.length > 2)
   expect(warnings.slice(2)).toEqual([expect.stringMatching(/NOT created.*service-router\/db/)])
   expect(labels()).toEqual([

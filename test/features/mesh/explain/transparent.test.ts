@@ -61,9 +61,9 @@ test.each<[string, Partial<Facts>, string, string]>([
   ],
   [
     'an unreadable list',
-    web({ allowed: { problem: 'level 9' } }),
+    web({ allowed: { problem: 'no answer' } }),
     'unknown',
-    'the services that web may call: level 9',
+    'the services that web may call: no answer',
   ],
   [
     'names that the proxy may not read',
@@ -73,7 +73,7 @@ test.each<[string, Partial<Facts>, string, string]>([
   ],
   [
     'a listed upstream',
-    web({ proxy: { ...sidecar('web').proxy, mode: 'transparent' }, allowed: { problem: 'level 9' } }),
+    web({ proxy: { ...sidecar('web').proxy, mode: 'transparent' }, allowed: { problem: 'no answer' } }),
     'yes',
     'exposes db at 127.0.0.1:9191',
   ],

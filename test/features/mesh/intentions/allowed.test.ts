@@ -2,14 +2,13 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { bindFeatureRoutes } from '../../../../src/api/routing/route.ts'
-import { gates } from '../../../../src/base/format-level.ts'
 import { silentMetrics } from '../../../../src/base/metrics.ts'
 import { cacheRoutes } from '../../../../src/features/cache/routes.ts'
 import { Publisher } from '../../../../src/features/cache/server/publisher.ts'
 import { decidingIntention } from '../../../../src/features/mesh/intentions/decision.ts'
 import { intentionHandlers } from '../../../../src/features/mesh/intentions/server.ts'
 import { tokens } from '../../../support/access-control.ts'
-import { ask, registryWorld } from '../../../support/api-world.ts'
+import { ask } from '../../../support/api-world.ts'
 import { sharedParts, TestHost, TestServer } from '../../cache/world.ts'
 import { deregister, linking, native, plain, register, sidecarOf } from '../catalog/world.ts'
 import { allHttp, entry, meshWorld, resolver, speaks, type MeshWorld } from '../chain/world.ts'
@@ -116,7 +115,6 @@ test('a client agent receives only the rows that change, so none for a name outs
     ...bindFeatureRoutes(cacheRoutes, undefined, new Publisher(core, silentMetrics, shared)),
   ])
   host.connect(server)
-  server.registry.apply({ type: 'raise-format-level', level: gates.transparentProxies })
   server.registry.apply(register(native('db')))
   const target = `${path}?default-policy=allow&stale`
   await host.get(target)
@@ -140,13 +138,4 @@ test('a token needs the intentions of the caller, and learns that names are hidd
     headers: { 'X-Consul-Results-Filtered-By-Acls': 'true' },
   })
   expect((await as('other')).status).toBe(403)
-})
-
-test('below the level, the list is an error and never empty', async () => {
-  const { api, registry } = registryWorld()
-  registry.apply({ type: 'raise-format-level', level: gates.transparentProxies - 1 })
-  expect(await ask(api, `GET ${path}`)).toMatchObject({
-    status: 500,
-    text: expect.stringContaining('need format level 10, but the cluster is at 9'),
-  })
 })

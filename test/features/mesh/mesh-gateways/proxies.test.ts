@@ -143,10 +143,9 @@ test('gateways that cannot be found are not gone around', async () => {
   setModes('')
   const newest = follow()
   expect(called(await newest())).toEqual(['192.0.2.1:3'])
-  agent.set(paths.far, '', { status: 404 })
+  agent.set(paths.far, [])
   setModes('remote')
-  const state = await newest()
-  expect([called(state), state.problems]).toEqual([[], [expect.stringContaining('upgrade the servers')]])
+  expect(called(await newest())).toEqual([])
 })
 
 test('until the modes are on, Envoy calls directly under the same name, and the built-in proxy refuses', async () => {

@@ -5,9 +5,7 @@ import { Reader } from '../../../../src/base/msgpack/reader.ts'
 import { encodeValues, readValue } from '../../../../src/base/msgpack/value.ts'
 import { upgradeProxies } from '../../../../src/features/mesh/sidecars/server.ts'
 import { exactHeader } from '../../../../src/ports/route.ts'
-import { decodeCommand, encodeCommand } from '../../../../src/state/commands/command-codec.ts'
 import type { ServiceRecord } from '../../../../src/state/index.ts'
-import { aService } from '../../../agent/local/builders.ts'
 import { tokens } from '../../../support/access-control.ts'
 import { guardedWorld } from '../../../support/agent-world.ts'
 import { ask, registryWorld } from '../../../support/api-world.ts'
@@ -22,17 +20,23 @@ const proxy = { Service: 'p', Kind: 'connect-proxy', Port: 1, Proxy }
 const onNode = (Service: object) => ({ Node: 'n', Address: '10.0.0.1', Service })
 const exact = { [exactHeader]: '1' }
 
-function worldAt(level: number) {
+function catalogWorld() {
   const { api, registry } = registryWorld()
-  registry.apply({ type: 'raise-format-level', level })
   const register = (Service: object, headers = {}) =>
     ask(api, 'PUT /v1/catalog/register', { body: onNode(Service), headers })
   const stored = () => registry.state.catalog.service('n', 'p') as ServiceRecord
-  return { api, registry, register, stored }
+  /** Stores the proxy as a cluster below format level 4 did, with its settings only in `asSent`. */
+  const registerOld = async (): Promise<void> => {
+    await register(proxy, exact)
+    const { proxy: _, node, createIndex: _created, modifyIndex: index, ...service } = stored()
+    const operation = { on: 'service', verb: 'cas', node, service, index } as const
+    registry.apply({ type: 'transaction', operations: [operation] })
+  }
+  return { api, registry, register, registerOld, stored }
 }
 
 test('registrations and transactions store what agents would refuse, and an identical one changes nothing', async () => {
-  const { api, register, stored } = worldAt(4)
+  const { api, register, stored } = catalogWorld()
   await register(proxy)
   const before = stored()
   await register(proxy)
@@ -47,8 +51,8 @@ test('registrations and transactions store what agents would refuse, and an iden
   )
 })
 
-test('the catalog refuses an invalid proxy and a sidecar, but not the bare kind that release 0.3.0 sends', async () => {
-  const { api, register } = worldAt(4)
+test('the catalog refuses an invalid proxy and a sidecar, but not the bare kind of a saved registration', async () => {
+  const { api, register } = catalogWorld()
   const invalid = { ...proxy, Port: 0 }
   expect((await register(invalid)).text).toContain('Port or SocketPath must be set')
   const body = [{ Service: { Verb: 'set', Node: 'n', Service: invalid } }]
@@ -60,32 +64,15 @@ test('the catalog refuses an invalid proxy and a sidecar, but not the bare kind 
   expect((await register({ ...invalid, Proxy: { ...Proxy, Later: 1, Mode: 7 } }, exact)).status).toBe(200)
 })
 
-test('a proxy needs level 4 and a command that older servers do not apply', async () => {
-  const { registry, register, stored } = worldAt(4)
-  await register(proxy)
-  const node = { id: '', name: 'n', address: '', taggedAddresses: undefined, meta: undefined }
-  for (const fields of [{ proxy: stored().proxy }, { connect: { native: true } }]) {
-    const service = aService('p', fields as object)
-    const command = { type: 'register', node, skipNodeUpdate: false, service, checks: [] } as const
-    const bytes = encodeCommand(command, undefined, 4)
-    expect([registry.state.schema.levelFor(command), bytes[0], decodeCommand(bytes)]).toEqual([
-      4,
-      83,
-      command,
-    ])
-  }
-})
-
-test("the proxies that Consul's agents registered below level 4 join the mesh when it rises, and look the same to them", async () => {
-  const { api, registry, register, stored } = worldAt(3)
-  await register(proxy, exact)
+test("the proxies that Consul's agents registered below level 4 join the mesh, and look the same to them", async () => {
+  const { api, registry, register, registerOld, stored } = catalogWorld()
+  await registerOld()
   const seen = async () => {
     const { text } = await ask(api, 'GET /v1/catalog/node-services/n', { headers: exact })
     return JSON.parse(text.replace(/"ModifyIndex":\d+/g, '"ModifyIndex":0')) as unknown
   }
   const before = await seen()
   expect(stored().proxy).toBeUndefined()
-  registry.apply({ type: 'raise-format-level', level: 4 })
   await upgradeProxies(registry, () => false)
   expect((await ask(api, 'GET /v1/health/connect/web')).json).toMatchObject([{ Service: { Proxy } }])
   expect(await seen()).toEqual(before)
@@ -95,9 +82,9 @@ test("the proxies that Consul's agents registered below level 4 join the mesh wh
   expect(stored()).toBe(upgraded)
 })
 
-test.each([3, 4])("a proxy of level %i goes through Consul's snapshots", async (level) => {
-  const [world, newest] = [worldAt(level), worldAt(4)]
-  await Promise.all([world.register(proxy, exact), newest.register(proxy)])
+test.each([true, false])("a proxy goes through Consul's snapshots; from old data: %s", async (isOld) => {
+  const [world, newest] = [catalogWorld(), catalogWorld()]
+  await Promise.all([isOld ? world.registerOld() : world.register(proxy, exact), newest.register(proxy)])
   const value = readValue(new Reader(encodeValues(inConsul.write(world.stored()))))
   expect([inConsul.read(value).proxy, inConsul.unread?.(value)]).toEqual([newest.stored().proxy, []])
 })

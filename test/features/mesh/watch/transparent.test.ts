@@ -297,7 +297,6 @@ const held = [
 test.each([
   ['the list does not arrive', listPath, undefined, undefined, held],
   ['the list is refused', listPath, 500, undefined, held],
-  ['the servers are too old for the list', listPath, 404, undefined, held],
   [
     'the chain of an allowed service does not arrive',
     '/v1/discovery-chain/api',

@@ -1,6 +1,5 @@
 /** Peers and shared names on a client agent. It is the node `here`, and runs a local `web`. */
 import { expect, test } from 'vitest'
-import { gates } from '../../../../src/base/format-level.ts'
 import { pending, type Directory } from '../../../../src/dns/directory/directory.ts'
 import { encodeCache, restoreCache } from '../../../../src/features/cache/client/cache-file.ts'
 import { cachedDirectory } from '../../../../src/features/cache/client/directory.ts'
@@ -135,7 +134,6 @@ test.each([
   'the lists of a host agree with a server about a %s name, also without servers',
   async (_, listedNames) => {
     const { host, server, peers, cutOff } = await world()
-    await server.registry.write({ type: 'raise-format-level', level: gates.listedNames })
     const targets = [
       'catalog/services?',
       'health/state/any?',

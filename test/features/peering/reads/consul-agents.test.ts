@@ -2,7 +2,6 @@ import { loadSync, type ServiceDefinition } from '@grpc/proto-loader'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { Cancellation } from '../../../../src/base/cancellation.ts'
-import { gates } from '../../../../src/base/format-level.ts'
 import { silentLogger } from '../../../../src/base/logger.ts'
 import { answerWith } from '../../../../src/consul-rpc/answer.ts'
 import { topics, type Topic } from '../../../../src/consul-rpc/subscribe/topics.ts'
@@ -50,7 +49,6 @@ test('a subscriber loses an instance before it gets its namesake from the other 
 test("a mesh gateway's list of services stays local, like the mesh", async () => {
   const { api, registry } = registryWorld()
   const peers = peersIn((command) => registry.write(command))
-  await registry.write({ type: 'raise-format-level', level: gates.listedNames })
   const body = {
     Node: 'n1',
     Address: '10.0.0.1',

@@ -1,7 +1,6 @@
 /** Fills the tables of peering as a link would. */
 import { importKey, type ImportData } from '../../../../src/features/peering/state/imports.ts'
 import type { PeeringPatch } from '../../../../src/features/peering/state/peerings.ts'
-import { gates } from '../../../../src/base/format-level.ts'
 import { nodeFields } from '../../../../src/records/node.ts'
 import { record } from '../../../../src/records/record.ts'
 import { serviceFields } from '../../../../src/records/service.ts'
@@ -55,7 +54,6 @@ export function peersIn(write: (command: Command) => unknown) {
     })
   return {
     async create(name: string, patch: PeeringPatch = {}) {
-      await write({ type: 'raise-format-level', level: gates.peering })
       await change(name, 'create', { state: 'ACTIVE', isListAwaited: false, ...patch })
     },
     update: (name: string, patch: PeeringPatch) => change(name, 'update', patch),

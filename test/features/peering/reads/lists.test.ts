@@ -2,7 +2,6 @@
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { Cancellation } from '../../../../src/base/cancellation.ts'
 import { codeOf } from '../../../../src/base/error-code.ts'
-import { gates } from '../../../../src/base/format-level.ts'
 import type { PeeringPatch } from '../../../../src/features/peering/state/peerings.ts'
 import type { StateReader } from '../../../../src/state/reader.ts'
 import { ask, registryWorld } from '../../../support/api-world.ts'
@@ -46,7 +45,6 @@ async function world() {
   await register('db')
   await register('Web')
   await peers.create('east')
-  await registry.write({ type: 'raise-format-level', level: gates.listedNames })
   await peers.put(far(), imported('unshared', 2))
   const get = (target: string) => ask(api, `GET /v1/${target}`)
   const share = (how: keyof typeof shares) => peers.update('east', shares[how])

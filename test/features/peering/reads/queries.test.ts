@@ -1,7 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import { expect, test } from 'vitest'
 import { codeOf } from '../../../../src/base/error-code.ts'
-import { gates } from '../../../../src/base/format-level.ts'
 import { preparedQuery } from '../../../../src/features/queries/record.ts'
 import { preparedQueries } from '../../../../src/features/queries/table.ts'
 import { ask, registryWorld } from '../../../support/api-world.ts'
@@ -113,11 +112,6 @@ test('only queries with peers need the level of peering, and others are stored a
     .all()
     .run()
     .value.toSorted((a, b) => a.name.localeCompare(b.name))
-  const levels = stored.map((query) => [
-    state.schema.levelFor({ type: 'set-prepared-query', id: query.id, isNew: true, query }),
-    preparedQueries.levelOf?.(query),
-  ])
-  expect(levels).toEqual([1, gates.peering, gates.peering].map((level) => [level, level]))
   expect(stored[0]?.search).not.toHaveProperty('peer')
   expect(stored[0]?.search.failover.targets).toEqual(['dc2'])
   expect(stored.map((query) => JSON.stringify(preparedQuery.write(query)).includes('"Peer":"east"'))).toEqual(

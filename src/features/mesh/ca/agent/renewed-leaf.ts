@@ -206,12 +206,7 @@ export class RenewedLeaf {
       })
       if (reply.status !== 403) break
     }
-    if (reply.status !== 404) return reply
-    return replyOf(
-      failure('api.failed', {
-        reason: 'the servers do not support the service mesh and cannot issue certificates; upgrade them',
-      }),
-    )
+    return reply
   }
 
   #fail(reply: ApiReply): void {

@@ -16,7 +16,6 @@ import { noAuthority, requireMesh, type CaContext } from './context.ts'
 import { logChange } from '../ca-manager.ts'
 import { configured } from '../rotation.ts'
 import { configurationJson, configurationTable, type Authority, type StoredConfiguration } from '../tables.ts'
-import { vaultProvider } from '../vault-configuration.ts'
 
 export { listAllRoots } from './roots.ts'
 export { signIntermediate, signLeaf } from './signing.ts'
@@ -63,9 +62,7 @@ export async function setConfiguration(context: CaContext, { request }: Call): P
     if (clusterId === undefined) throw noAuthority(context)
     if (Object.keys(body.State).length > 0 && !sameContent(body.State, before?.configuration.state))
       throw invalid('State is read-only; leave it out')
-    if (wanted.provider === vaultProvider && !before?.configuration.usesVault) requireProofs(context)
-    const { formatLevel } = registry.state
-    const rotation = { clusterId, isPrimary, nowMs: registry.nowMs(), formatLevel, vaults: ca.vaults }
+    const rotation = { clusterId, isPrimary, nowMs: registry.nowMs(), vaults: ca.vaults }
     const after = await ca.ableToSign(before, await configured(before, wanted, rotation))
     const { index, result } = await registry.write({ type: 'set-authority', version, ...after })
     if ('refused' in result) throw failure('api.failed', { reason: result.refused })
@@ -80,14 +77,6 @@ export async function setConfiguration(context: CaContext, { request }: Call): P
     }
   }
   throw failure('api.busy', { reason: 'the CA configuration is being changed concurrently' })
-}
-
-function requireProofs({ ca }: CaContext): void {
-  const old = ca.agentsWithoutProof()
-  if (old.length === 0) return
-  const names = old.slice(0, 10).join(', ') + (old.length > 10 ? ` and ${old.length - 10} more` : '')
-  const reason = `agents before 0.5.0 get no certificates from Vault; upgrade ${names} first, or remove format_level from the configuration there`
-  throw failure('api.failed', { reason })
 }
 
 async function warningsAboutRoot({ registry }: CaContext, authority: Authority): Promise<string[]> {

@@ -53,8 +53,3 @@ export const meshEntry = entryRecord({
   ...metaAndIndexes,
 })
 export type MeshEntry = TypeOf<typeof meshEntry>
-
-export function hasCurves(entry: { readonly kind: string }): boolean {
-  const tls = entry.kind === 'mesh' ? (entry as MeshEntry).tls : undefined
-  return Boolean(tls?.incoming?.ecdhCurves ?? tls?.outgoing?.ecdhCurves)
-}
