@@ -29,7 +29,6 @@ const register = (number: number) =>
 
 async function start(): Promise<void> {
   await agent.start()
-  await eventually('the cluster has its format level', () => agent.output.includes('raised the format level'))
   await eventually('the token works', () => agent.get('/v1/acl/token/self'))
   for (const number of [1, 2, 3]) await register(number)
 }

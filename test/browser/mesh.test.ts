@@ -37,7 +37,6 @@ function proxyOf(name: string, ...upstreams: string[]) {
 
 async function start(): Promise<void> {
   await agent.start()
-  await eventually('the cluster has its format level', () => agent.output.includes('raised the format level'))
   await eventually('the token works', () => client.acl.ownToken())
   for (const name of ['web', 'db', 'shop', 'plain']) await register(name)
   await register('web-sidecar-proxy', proxyOf('web', 'db', 'shop', 'old-cache'))

@@ -33,7 +33,7 @@ async function command(line: string): Promise<string> {
 }
 
 test('a share names its source as a namespace, with the colour and mark of that one', async () => {
-  await eventually('the format level has risen', () => command('namespace create -name=prod -production'))
+  await eventually('the cluster accepts writes', () => command('namespace create -name=prod -production'))
   await command('namespace create -name=dev')
   await agent.put('/ns/prod/v1/catalog/register', {
     Node: 'n',

@@ -100,7 +100,10 @@ interface Roots {
   readonly Index: number
 }
 
-/** The roots of the service mesh and the CA of agents. Consul's agents ignore an index below one that they have seen, hence the offset. */
+/**
+ * The roots of the service mesh and the CA of agents. Consul's agents ignore an index below one that they have
+ * seen, so it counts from the creation of that CA.
+ */
 async function roots({ issuer, callDefault }: CertificateCall, args: Fields): Promise<Roots> {
   const authority = new X509Certificate(issuer.authority())
   const offset = indexOf(authority.validFrom)

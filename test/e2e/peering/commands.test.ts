@@ -31,7 +31,7 @@ const prints = (agent: AgentProcess, line: string, wanted: RegExp) =>
 beforeAll(async () => {
   await Promise.all([east.start(), west.start()])
   for (const agent of [east, west])
-    await eventually('the format level has risen', () =>
+    await eventually('the cluster accepts writes', () =>
       output(agent, 'namespace create -name=prod -production'),
     )
   await output(east, 'namespace create -name=dev')

@@ -38,7 +38,7 @@ const consumers = (service: string, token?: string) =>
 
 beforeAll(async () => {
   await agent.start()
-  await eventually('the format level has risen', () => output('namespace create -name=prod -production'))
+  await eventually('the cluster accepts writes', () => output('namespace create -name=prod -production'))
   for (const name of ['infra', 'dev']) await output(`namespace create -name=${name}`)
   for (const Service of ['mail', 'db', 'unused'])
     await ask('PUT /ns/infra/v1/catalog/register', { Node: 'n', Address: '10.0.0.1', Service: { Service } })

@@ -45,7 +45,6 @@ const explain = async (): Promise<string> =>
 
 beforeAll(async () => {
   await mesh.start()
-  await eventually('the cluster has its format level', () => agent.output.includes('raised the format level'))
   await mesh.write({ Kind: 'proxy-defaults', Name: 'global', Config: { protocol: 'http' } })
   await mesh.intend('*', { web: 'allow' })
   await Promise.all([

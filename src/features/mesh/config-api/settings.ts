@@ -1,4 +1,4 @@
-/** The `config_entries` block. Consul's files may have entries that we do not support, so an unusable one is only a warning. */
+/** Consul's files may have bootstrap entries that we do not support, so an unusable one is only a warning. */
 import { featureSettings } from '../../../config/feature-settings.ts'
 import { setting } from '../../../config/setting.ts'
 
