@@ -67,7 +67,7 @@ export const sidecarPorts = rule(
       default: 21_000,
       max: 65_535,
       help: 'First port that the agent assigns to sidecars without one; 0 assigns none',
-      example: '31000',
+      example: '20000',
     }),
     max: setting('ports.sidecar_max_port', {
       kind: 'number',

@@ -14,7 +14,7 @@ export const sidecarSettings = featureSettings({
           default: 21_500,
           max: 65_535,
           help: "First port at which a proxy exposes its service's checks; 0 disables this",
-          example: '31500',
+          example: '21300',
         }),
         max: setting('ports.expose_max_port', {
           kind: 'number',
