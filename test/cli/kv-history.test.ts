@@ -11,7 +11,6 @@ let world: ReturnType<typeof registryWorld>
 let interrupt: (request: { readonly query: string }) => void
 beforeEach(async () => {
   world = registryWorld()
-  world.registry.apply({ type: 'raise-format-level', level: 3 })
   world.registry.apply({ type: 'limit-key-versions', limits: { perKey: 20, bytes: 1_000_000 } })
   interrupt = () => {}
   const handler = (request: Parameters<typeof world.api>[0]): ReturnType<typeof world.api> => {

@@ -11,7 +11,6 @@ import { openArchive } from '../../src/archive/read-archive.ts'
 import { startListener, type Listener } from '../../src/api/index.ts'
 import { errorReply } from '../../src/api/replies.ts'
 import { failure } from '../../src/base/failure.ts'
-import { newestLevel } from '../../src/base/format-level.ts'
 import type { ApiReply } from '../../src/ports/request.ts'
 import { putEntry } from '../features/mesh/catalog/world.ts'
 import { aCheck, aNode, aService } from '../state/builders.ts'
@@ -201,7 +200,6 @@ test('a truncated file is rejected, and nothing changes', async () => {
 })
 
 test('with -format=consul, the command says what Consul cannot store', async () => {
-  registry.apply({ type: 'raise-format-level', level: 4 })
   const body = { Node: aNode().name, Maintenance: 'disks' }
   expect(await ask(api, 'PUT /v1/catalog/override', { body })).toMatchObject({ status: 200 })
   await ask(api, 'PUT /v1/kv/worker?expire=1m', { body: 'busy' })
@@ -212,7 +210,6 @@ test('with -format=consul, the command says what Consul cannot store', async () 
 })
 
 test('a restore names the fields of config entries that have no effect here', async () => {
-  registry.apply({ type: 'raise-format-level', level: 4 })
   registry.apply(putEntry('service-defaults', 'web', { EnvoyExtensions: [{ Name: 'builtin/lua' }] }))
   await snapshot('save', file('mesh.snap'))
   expect(await snapshot('restore', file('mesh.snap'))).toMatchObject({
@@ -222,7 +219,6 @@ test('a restore names the fields of config entries that have no effect here', as
 })
 
 test('a restore names the namespaces that lose their mark for production', async () => {
-  registry.apply({ type: 'raise-format-level', level: newestLevel })
   const mark = (Name: string, Production: boolean) =>
     ask(api, 'PUT /v1/namespace', { body: { Name, Production } })
   await Promise.all([mark('dev', false), mark('prod', false), mark('pay', true)])

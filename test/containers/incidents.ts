@@ -49,7 +49,7 @@ export async function playIncidents(): Promise<void> {
   }
   try {
     await Promise.all([importImage(`${folder}/root`), server.start()])
-    await eventually('the newest format level', () => scene.api.health.dismiss('none').then(() => true))
+    await eventually('the server accepts writes', () => scene.api.health.dismiss('none').then(() => true))
     await agent.start()
     const incidents = [expire, deploy, kill, runOutOfMemory, failAndCrash, exitAtOnce, restartInLoop, abandon]
     // None may go on starting containers after a failure.

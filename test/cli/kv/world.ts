@@ -37,7 +37,6 @@ export const undoIn = (output: string): string => /To undo: proconsul kv (.+)/.e
 export async function keyWorld(stored: Files = {}, { hasAcls = false, perKey = 20, bytes = 8_000_000 } = {}) {
   const limits = { ...apiConfig.limits, kvValueBytesMax: 524_288 }
   const { api, registry } = hasAcls ? aclWorld() : registryWorld({ limits, checksKeyNames: true })
-  registry.apply({ type: 'raise-format-level', level: 4 })
   registry.apply({ type: 'limit-key-versions', limits: { perKey, bytes } })
   const pass = async (request: ApiRequest): Promise<ApiReply> =>
     !hasAcls && request.path.startsWith('/v1/acl/') ? textReply(401, 'ACL support disabled') : api(request)

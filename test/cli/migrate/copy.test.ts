@@ -7,7 +7,6 @@ import { startListener, type Listener } from '../../../src/api/index.ts'
 import { AgentApi } from '../../../src/cli/agent-api.ts'
 import { longRequest } from '../../../src/cli/migrate/long-request.ts'
 import { failure } from '../../../src/base/failure.ts'
-import { newestLevel } from '../../../src/base/format-level.ts'
 import { fixedPort } from '../../../src/base/rules/namespace.ts'
 import { selectNamespace } from '../../../src/namespaces/api/select.ts'
 import { type ApiHandler, type ApiReply, replyOf } from '../../../src/ports/request.ts'
@@ -173,7 +172,6 @@ test('what somebody else wrote to the new cluster is named and not overwritten',
 })
 
 test.each([[[]], [['-force']]])('a cluster with a peering gets no copy, with the flags %j', async (flags) => {
-  ours.registry.apply({ type: 'raise-format-level', level: newestLevel })
   ours.registry.apply({ type: 'change-peering', verb: 'create', name: 'east', id: '1' })
   const outcome = await runWith(['migrate', '-copy', ...flags, `-http-addr=${ours.address}`, consul.address])
   expect(outcome).toMatchObject({ code: 1, stderr: expect.stringContaining('has peerings: east.') })
@@ -183,7 +181,6 @@ test.each([[[]], [['-force']]])('a cluster with a peering gets no copy, with the
 test.each([[[]], [['-force']]])(
   'a cluster with a namespace is told to delete it, with the flags %j',
   async (flags) => {
-    ours.registry.apply({ type: 'raise-format-level', level: newestLevel })
     const { registry } = ours
     registry.stores.apply(++registry.index, creation('dev'))
     registry.snapshot = () => ({ index: registry.index, term: 1, content: registry.stores.snapshot() })

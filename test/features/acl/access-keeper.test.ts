@@ -3,6 +3,7 @@ import { keepAccess } from '../../../src/features/acl/access-keeper.ts'
 import { builtInPolicies } from '../../../src/access/built-in.ts'
 import type { AclConfig } from '../../../src/features/acl/settings.ts'
 import { anonymousAccessorId } from '../../../src/base/failure.ts'
+import { floorLevel } from '../../../src/base/format-level.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { Secret } from '../../../src/base/secret.ts'
 import { aclWorld } from '../../support/acl-world.ts'
@@ -16,7 +17,6 @@ let registry: LocalRegistry
 
 beforeEach(() => {
   registry = Object.assign(new LocalRegistry(), { nowMs: () => clock.nowMs() })
-  registry.apply({ type: 'raise-format-level', level: 2 })
 })
 
 /** A leader looks after access control for this long. */
@@ -99,7 +99,6 @@ describe('the configured management token', () => {
   beforeEach(() => {
     const world = aclWorld()
     registry = Object.assign(world.registry, { nowMs: () => clock.nowMs() })
-    registry.apply({ type: 'raise-format-level', level: 2 })
     remove = async () =>
       expect((await world.ask(`DELETE /v1/acl/token/${find()?.accessorId}`)).text).toBe('true')
   })
@@ -114,7 +113,7 @@ describe('the configured management token', () => {
     expect([find(), find('second')?.policies]).toEqual([undefined, [builtInPolicies[0]?.id]])
   })
 
-  test('stays deleted if a leader of 0.3.0 created it', async () => {
+  test('stays deleted if release 0.3.0 stored it', async () => {
     exists({ description: 'Initial Management Token' })
     await remove()
     await lead(0, acl)
@@ -143,16 +142,6 @@ describe('the configured management token', () => {
   })
 })
 
-test('a cluster with servers of 0.1.0 gets nothing of it until they are upgraded', async () => {
-  registry = new LocalRegistry()
-  const { index } = registry
-  await lead(1_000)
-  expect(registry.index).toBe(index)
-  registry.apply({ type: 'raise-format-level', level: 2 })
-  await lead()
-  expect(tokenIds()).toEqual([anonymousAccessorId])
-})
-
 test('expired tokens are removed, in other datacenters only local ones', async () => {
   const expiresAtMs = clock.nowMs() + 15_000
   const tokens = [
@@ -177,14 +166,15 @@ const copiedUpTo = (index: number) => ({
 })
 
 test.each([
-  ['goes without token replication', 6, {}, []],
-  ['stays with token replication', 6, { tokens: copiedUpTo(0) }, [anonymousAccessorId]],
-  ['stays until a primary has responded', 6, { policies: copiedUpTo(0) }, [anonymousAccessorId]],
-  ['stays for servers of 0.6.0', 5, {}, [anonymousAccessorId]],
-])("the mark of a secondary's complete copy %s", async (_, level, tables, marks) => {
+  ['goes without token replication', {}, []],
+  ['stays with token replication', { tokens: copiedUpTo(0) }, [anonymousAccessorId]],
+  ['stays until a primary has responded', { policies: copiedUpTo(0) }, [anonymousAccessorId]],
+])("the mark of a secondary's complete copy %s", async (_, tables, marks) => {
   const tokens = [aToken({ accessorId: anonymousAccessorId }), aToken({ accessorId: 'other' })]
-  registry.apply({ type: 'raise-format-level', level })
+  // Below level 6, the mark stayed in any case.
+  registry = Object.assign(new LocalRegistry(5), { nowMs: () => clock.nowMs() })
   registry.apply({ type: 'change-access', set: { tokens }, remove: {} })
+  registry.apply({ type: 'raise-format-level', level: floorLevel })
   const replication = { policies: copiedUpTo(1), roles: copiedUpTo(1), ...tables }
   const config = { primaryDatacenter: 'other', acl: { enabled: true } as AclConfig }
   const task = keepAccess({ registry, clock, log: silentLogger, replication }, config)

@@ -1,6 +1,5 @@
 /** Identity providers that differ from the one in the other tests. */
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
-import { newestLevel } from '../../../src/base/format-level.ts'
 import { aclWorld, type AclWorld } from '../../support/acl-world.ts'
 import { clientSecret, IdentityProvider } from '../../support/identity-provider.ts'
 
@@ -15,7 +14,6 @@ beforeEach(async () => {
   provider.intercept = () => {}
   provider.refuses = () => false
   world = aclWorld()
-  world.registry.apply({ type: 'raise-format-level', level: newestLevel })
   await world.ask('PUT /v1/acl/policy', { Name: 'ops', Rules: 'operator = "read"' })
 })
 

@@ -2,7 +2,6 @@
 import { createPublicKey } from 'node:crypto'
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
 import { Cancellation } from '../../../src/base/cancellation.ts'
-import { newestLevel } from '../../../src/base/format-level.ts'
 import { authMethods } from '../../../src/features/acl/tables.ts'
 import { authMethod } from '../../../src/records/access.ts'
 import type { AuthMethodRecord } from '../../../src/state/access.ts'
@@ -32,12 +31,6 @@ afterAll(() => provider.stop())
 
 let world: AclWorld
 
-function newWorld(level = newestLevel, acl: Parameters<typeof aclWorld>[0] = {}): AclWorld {
-  const made = aclWorld(acl)
-  made.registry.apply({ type: 'raise-format-level', level })
-  return made
-}
-
 const putMethod = (config: object = {}, fields: object = {}) =>
   world.ask('PUT /v1/acl/auth-method', {
     Name: 'sso',
@@ -59,7 +52,7 @@ const putRule = (Selector: string, BindName = 'ops') =>
 
 beforeEach(async () => {
   provider.intercept = () => {}
-  world = newWorld()
+  world = aclWorld()
   await world.ask('PUT /v1/acl/policy', {
     Name: 'ops',
     Rules: 'key_prefix "" { policy = "write" } acl = "read"',
@@ -104,7 +97,7 @@ function electAnother(): void {
   const { access, applied } = world.registry.state
   const kinds = ['policies', 'tokens', 'authMethods', 'bindingRules'] as const
   const set = structuredClone(Object.fromEntries(kinds.map((kind) => [kind, access.all(kind).run().value])))
-  world = newWorld()
+  world = aclWorld()
   do world.registry.apply({ type: 'change-access', set, remove: {} })
   while (world.registry.state.applied < applied)
 }
@@ -458,21 +451,6 @@ describe('the auth method', () => {
       VerboseOIDCLogging: false,
     }
     expect((await world.ask('PUT /v1/acl/auth-method', { Name: 'ci', Type: 'jwt', Config })).status).toBe(200)
-  })
-
-  test('waits until no server runs an older release', async () => {
-    world = newWorld(4)
-    expect((await putMethod()).text).toContain('needs format level 5')
-  })
-
-  test('is neither offered nor usable after a restore below its format level, until that rises', async () => {
-    const restored = [storedMethod()]
-    world = newWorld(4)
-    world.registry.apply({ type: 'change-access', set: { authMethods: restored }, remove: {} })
-    expect((await askForUrl()).text).toMatch(/below format level 5.*show its secret/)
-    expect((await world.ask('GET /v1/internal/ui/oidc-auth-methods', '', '')).json).toEqual([])
-    world.registry.apply({ type: 'raise-format-level', level: 5 })
-    expect((await askForUrl()).status).toBe(200)
   })
 
   test('admits nobody if an older release has stored it, until it is saved again', async () => {

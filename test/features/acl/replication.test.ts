@@ -33,7 +33,6 @@ beforeEach(() => {
   primary = newPrimary()
   here = new LocalRegistry()
   here.others.set('west', (request) => primary.api(request))
-  here.apply({ type: 'raise-format-level', level: 2 })
   clock = new ManualClock()
   secret = 'copier'
   changePrimary({
@@ -131,18 +130,6 @@ test('while a token waits for its policy, later changes are copied, including it
   await clock.advanceUntil(() => status?.index !== 0)
   expect(idsOf('tokens')).toEqual(['token-1'])
   expect(here.state.access.one('tokens', 'token-1').run().value?.policies).toEqual([])
-})
-
-test('global tokens return after an auth method with the name of theirs was deleted here', async () => {
-  const method = { name: 'sso', type: 'jwt', displayName: '', description: '', maxTokenTtlMs: 0, config: {} }
-  here.apply({ type: 'change-access', set: { authMethods: [{ ...method, tokenLocality: '' }] }, remove: {} })
-  changePrimary({ tokens: [aToken({ authMethod: 'sso' })] })
-  const replicator = lead()
-  await eventually('the first round is over', () => replicator.tokens?.index)
-  here.apply({ type: 'change-access', set: {}, remove: { authMethods: ['sso'] } })
-  expect(idsOf('tokens')).toEqual([])
-  changePrimary({ tokens: [aToken({ accessorId: 'token-2' })] })
-  await copied('tokens', 'token-1', 'token-2')
 })
 
 test('more than fits into one response is copied in pages', async () => {
@@ -262,11 +249,7 @@ test('the anonymous token, which marks the tables as copied, waits for the other
   await copied('tokens', anonymousAccessorId, 'token-1')
 })
 
-test.each([
-  [5, { policies: [], roles: [] }],
-  [6, { policies: ['policy-1'], roles: ['role-1'] }],
-])('at level %i, replicated deletions leave a local token with %j', async (level, links) => {
-  here.apply({ type: 'raise-format-level', level })
+test('replicated deletions leave the links of a local token', async () => {
   const own = aToken({ accessorId: 'own', isLocal: true, policies: ['policy-1'], roles: ['role-1'] })
   here.apply({ type: 'change-access', set: { tokens: [own] }, remove: {} })
   lead()
@@ -274,5 +257,8 @@ test.each([
   changePrimary({}, { policies: ['policy-1'], roles: ['role-1'] })
   await copied('roles')
   await copied('policies', 'policy-2')
-  expect(here.state.access.one('tokens', 'own').run().value).toMatchObject(links)
+  expect(here.state.access.one('tokens', 'own').run().value).toMatchObject({
+    policies: ['policy-1'],
+    roles: ['role-1'],
+  })
 })

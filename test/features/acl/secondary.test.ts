@@ -39,7 +39,6 @@ test("deleting an auth method spares the tokens from the primary's method of tha
   const tokens = [true, false].map((isLocal) =>
     aToken({ accessorId: `is-${isLocal}`, isLocal, authMethod: 'sso' }),
   )
-  here.registry.apply({ type: 'raise-format-level', level: 6 })
   here.registry.apply({
     type: 'change-access',
     set: { tokens, authMethods: [{ ...method, tokenLocality: '' }] },

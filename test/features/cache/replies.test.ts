@@ -11,7 +11,6 @@ function world() {
   const { access, set } = tokens({ first: all, second: all, narrow: oneNode, none: '' })
   const host = new TestHost({ access })
   const { registry } = host.reached
-  registry.apply({ type: 'raise-format-level', level: 4 })
   for (const node of ['n1', 'n2']) registry.apply(register(sidecarOf('web'), node))
   registry.apply(linking('out', 'web'))
   return { host, registry, set }

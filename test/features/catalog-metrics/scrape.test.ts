@@ -89,7 +89,6 @@ test('a token gets only the series of the nodes and services that it may read', 
 test('each service has its state and its counts, also when it is gone', async () => {
   const { registry, scrape } = server()
   registry.apply({ type: 'limit-key-versions', limits: { perKey: 1, bytes: 1_000 } })
-  registry.apply({ type: 'raise-format-level', level: 5 })
   registry.apply(limitTo(1_000_000))
   for (let round = 0; round < 3; round++)
     for (const command of [instance('shop-1', 'passing'), crash('shop-1')]) registry.apply(command)

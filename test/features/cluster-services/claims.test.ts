@@ -1,18 +1,17 @@
 /** Which host a request reaches when several have registered its ID. */
 import { Readable } from 'node:stream'
 import { expect, test } from 'vitest'
-import { formerTable, instanceTable } from '../../../src/features/cluster-services/tables.ts'
+import { formerTable } from '../../../src/features/cluster-services/tables.ts'
 import { changeOverrides, overrideTable } from '../../../src/features/overrides/table.ts'
 import { aNode } from '../../state/builders.ts'
-import { newStore } from '../../support/new-store.ts'
 import { clusterWorld } from './world.ts'
 
 const [a, b, c, balancer, other] = ['10.1.0.7', '10.1.0.8', '10.1.0.9', '10.9.0.1', '10.9.0.2']
 const alive = (host: string): object => ({ Check: { CheckID: 'alive', TCP: `${host}:1`, Interval: '1h' } })
 const ttl = (more: object = {}): object => ({ Check: { TTL: '10s', ...more } })
 
-async function world(level = 5) {
-  const world = await clusterWorld({ level })
+async function world() {
+  const world = await clusterWorld()
   const from = (caller: string, line: string, body: object | string = '', token = '') =>
     world.send(line, body, { 'x-forwarded-for': caller, 'x-consul-token': token })
   const statusOf = async (caller: string, line: string, body: object | string = '') =>
@@ -22,8 +21,8 @@ async function world(level = 5) {
   return { ...world, from, statusOf, register }
 }
 
-test.each([4, 5])('each host removes its own check of a shared ID, at level %i', async (level) => {
-  const { register, statusOf, from, checks } = await world(level)
+test('each host removes its own check of a shared ID', async () => {
+  const { register, statusOf, from, checks } = await world()
   for (const [id, host] of Object.entries({ a, b, c })) await register(id, host, alive(host))
   expect(await from(other, 'PUT check/deregister/alive')).toMatchObject({
     status: 409,
@@ -131,7 +130,7 @@ test('a host that was removed for failing cannot report for the next owner, unti
   const { register, statusOf, pass, nodes } = await world()
   await register('cart', a, ttl({ DeregisterCriticalServiceAfter: '1m' }))
   await pass(75_000)
-  expect([nodes(), await statusOf(a, 'PUT check/pass/service:cart')]).toEqual([[], 404])
+  expect(nodes()).toEqual([])
   await register('cart', b, ttl())
   expect(await statusOf(a, 'PUT check/pass/service:cart')).toBe(409)
   await statusOf(b, 'PUT service/deregister/cart')
@@ -139,15 +138,13 @@ test('a host that was removed for failing cannot report for the next owner, unti
   expect(await statusOf(a, 'PUT check/pass/service:cart')).toBe(200)
 })
 
-test('a repeated registration through a balancer writes nothing, and level 4 stores no caller', async () => {
-  for (const level of [4, 5]) {
-    const { register, registry } = await world(level)
-    await register('cart', a, ttl(), balancer)
-    const { index } = registry
-    await register('cart', a, ttl(), balancer)
-    const stored = Buffer.concat([...registry.snapshot().content]).includes(balancer)
-    expect([registry.index, stored]).toEqual([index, level === 5])
-  }
+test('a repeated registration through a balancer writes nothing', async () => {
+  const { register, registry } = await world()
+  await register('cart', a, ttl(), balancer)
+  const { index } = registry
+  await register('cart', a, ttl(), balancer)
+  const stored = Buffer.concat([...registry.snapshot().content]).includes(balancer)
+  expect([registry.index, stored]).toEqual([index, true])
 })
 
 test("another service's check with the same ID neither blocks a token nor needs its permission", async () => {
@@ -204,27 +201,4 @@ test('instances move with their checks and overrides when an agent takes the nam
     { service: { weights: { passing: 0 } } },
   ])
   expect(await statusOf(a, 'PUT service/deregister/cart')).toBe(200)
-})
-
-test('a cluster of format level 4 restores instances and overrides without their callers and node IDs', async () => {
-  const { register, registry } = await world()
-  await register('cart', a, {}, balancer)
-  const node = aNode({ id: '6f1c0d6a-0000-4000-8000-000000000001' })
-  registry.apply({ type: 'register', node, skipNodeUpdate: false, service: undefined, checks: [] })
-  const origin = { accessorId: '', description: '', reason: '', setAt: 1 }
-  const set = { parts: { maintenance: 'x' }, origin }
-  registry.apply(changeOverrides([{ node: node.name, serviceId: '', serviceName: '', set }]))
-  const laterFields = (state: typeof registry.state) => [
-    [...state.table(instanceTable).rows().all()].map(({ caller }) => caller),
-    [...state.table(overrideTable).rows().all()].map(({ nodeId }) => nodeId),
-  ]
-  expect(laterFields(registry.state)).toEqual([[balancer], [node.id]])
-
-  const old = newStore()
-  old.apply(2, { type: 'raise-format-level', level: 4 })
-  const [adoption, restoring] = [old.adoption(2), old.restore('log')]
-  for (const chunk of registry.state.snapshot())
-    for (const adopted of adoption.add(chunk)) restoring.add(adopted)
-  restoring.finish(3)
-  expect(laterFields(old)).toEqual([[undefined], [undefined]])
 })

@@ -14,8 +14,8 @@ const Check = { CheckID: 'beat', TTL: '10s', Status: 'passing', DeregisterCritic
 const usual = { Port: 80, Tags: ['blue'], Check }
 const removalMs = 75_000
 
-async function expired(registration: object = usual, { level = 6, address = host } = {}): Promise<World> {
-  const world = await clusterWorld({ level })
+async function expired(registration: object = usual, { address = host } = {}): Promise<World> {
+  const world = await clusterWorld()
   await world.register('a', address, registration)
   if (address === server) world.local.start()
   await world.pass(removalMs)
@@ -56,7 +56,7 @@ test('only a passing heartbeat with a token for the service restores it', async 
 })
 
 test('maintenance returns, and the other checks are critical without causing a removal', async () => {
-  const world = await clusterWorld({ level: 6 })
+  const world = await clusterWorld()
   await world.pass(180_000)
   const probe = { CheckID: 'port', TCP: `${host}:80`, Interval: '10s', Status: 'passing' }
   await world.register('a', host, { Checks: [Check, probe, { ...Check, CheckID: 'slow', TTL: '3m' }] })
@@ -103,7 +103,7 @@ test('neither a neighbour without a port nor a probe with the same ID replaces a
 })
 
 test('instances that share a check ID return together', async () => {
-  const world = await clusterWorld({ level: 6 })
+  const world = await clusterWorld()
   for (const id of ['a', 'b']) await world.register(id, host, { Check })
   await world.pass(removalMs)
   expect([kept(world), await beat(world)]).toEqual([['a', 'b'], 200])
@@ -121,15 +121,10 @@ test('a host that lost the ID does not restore its successor', async () => {
 })
 
 test('an instance that kept reporting a failure does not return', async () => {
-  const world = await clusterWorld({ level: 6 })
+  const world = await clusterWorld()
   await world.register('a', host, usual)
   while ((await world.send('PUT check/fail/beat')).status === 200) await world.pass(5_000)
   expect(await beat(world)).toBe(404)
-})
-
-test('below format level 6, a removal is final', async () => {
-  const world = await expired(usual, { level: 5 })
-  expect([kept(world), await beat(world)]).toEqual([[], 404])
 })
 
 test('an instance is forgotten after a day', async () => {
@@ -159,7 +154,7 @@ test('above the limit, the oldest instance is forgotten', async () => {
 })
 
 test('a removal has no effect if the instance has changed since it was planned', async () => {
-  const { registry, register, send, checks } = await clusterWorld({ level: 6 })
+  const { registry, register, send, checks } = await clusterWorld()
   await register('a', host, usual)
   const command = planExpiry(viewOf(registry.state), registry.state.catalog.check(host, 'beat')!, 0)
   await send('PUT service/maintenance/a?enable=true')
@@ -194,7 +189,7 @@ describe.each([
     (await Promise.all([beat(world, from(sender)), world.pass(3_000)]))[0]
 
   async function expiredAfter(senders: readonly string[]): Promise<World> {
-    const world = await clusterWorld({ level: 6 })
+    const world = await clusterWorld()
     await world.register('a', own, usual)
     for (const sender of senders) expect(await beat(world, from(sender))).toBe(200)
     if (own === server) world.local.start()
@@ -232,7 +227,7 @@ test.each([
   ['has no address of its own', [''], server],
   ['shares its check ID with one at the sender', ['10.9.0.1', '10.9.0.2'], '10.9.0.1'],
 ])("another sender restores an agent's instance that %s", async (_, addresses, sender) => {
-  const world = await clusterWorld({ level: 6 })
+  const world = await clusterWorld()
   for (const [at, address] of addresses.entries()) await world.register(`a${at}`, address, usual)
   await beat(world, from(sender))
   world.local.start()

@@ -179,7 +179,6 @@ test('an external check expects the statuses and the text of its definition', as
 
 test('servers check only external nodes, and only while no consul-esm is passing', async () => {
   const { registry, clock } = registryWorld()
-  registry.apply({ type: 'raise-format-level', level: 4 })
   const board = new JobBoard(registry.state, clock)
   onTestFinished(board.start())
   const checks = [{ ...aCheck({ id: 'c', serviceId: '' }), definition: { TCP: 'db:1' } }]
@@ -208,7 +207,6 @@ test('servers check only external nodes, and only while no consul-esm is passing
 
 test('consul-esm is recognized under another name, and external nodes by other metadata', async () => {
   const { registry, clock } = registryWorld()
-  registry.apply({ type: 'raise-format-level', level: 4 })
   const board = new JobBoard(registry.state, clock, { monitored: 'yes', team: 'a' })
   onTestFinished(board.start())
   const checks = [{ ...aCheck({ id: 'c', serviceId: '' }), definition: { TCP: 'db:1' } }]
@@ -258,7 +256,6 @@ test('failures are discarded twice in a row at most, and that is reported', asyn
 
 test('an external node that loses its marker is reported until it has it again', async () => {
   const { registry, clock, api } = registryWorld()
-  registry.apply({ type: 'raise-format-level', level: 4 })
   const board = new JobBoard(registry.state, clock)
   onTestFinished(board.start())
   const abandonedAfter = async (more: object): Promise<readonly string[]> => {

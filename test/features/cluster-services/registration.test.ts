@@ -32,16 +32,6 @@ test('a registration that the server has stored stays its own', async () => {
   expect([world.nodes(), world.local.services().get('a')?.address]).toEqual([[], here])
 })
 
-test('beside an older server, a registration stays with the agent and nothing is written', async () => {
-  const world = await clusterWorld({ level: 3 })
-  const { index } = world.registry
-  expect((await world.register('a', here, ttl('critical'))).status).toBe(200)
-  expect((await world.send('PUT check/pass/service:a')).status).toBe(200)
-  expect((await world.send('PUT check/pass/other')).text).toContain('Unknown check ID')
-  await world.pass(1_000)
-  expect([world.local.services().has('a'), world.registry.index]).toEqual([true, index])
-})
-
 test('a repeated registration keeps the status and writes nothing', async () => {
   const world = await clusterWorld()
   await world.register('a', here, ttl('critical'))
@@ -124,7 +114,7 @@ test.each([
   expect([world.nodes(), world.local.services().size]).toEqual([[], 0])
 })
 
-test('instances outlast a direct registration of their node, until an agent owns it', async () => {
+test('instances outlast a direct registration of their node, and move when an agent owns it', async () => {
   const world = await clusterWorld()
   const node = aNode({ id: '', name: here, address: here, meta: undefined })
   const base = { type: 'register', node, skipNodeUpdate: false } as const
@@ -136,7 +126,7 @@ test('instances outlast a direct registration of their node, until an agent owns
   await world.send('PUT check/pass/service:a')
   expect([world.nodes(), world.checks()]).toEqual([[here], [`${here}/service:a=passing`]])
   world.registry.apply({ ...base, service: undefined, checks: [aCheck({ id: 'serfHealth', serviceId: '' })] })
-  expect(await world.send('PUT service/deregister/a')).toMatchObject({ status: 404 })
+  expect(world.checks()).toContain(`${here}-services/service:a=passing`)
 })
 
 test('the node of an agent is left alone, even if it has the address as its name', async () => {
@@ -279,7 +269,7 @@ test('with EnableTagOverride, a registration sets its tags, and check results ke
 })
 
 test('an agent that takes the name of a cluster node neither owns its instances nor removes them', async () => {
-  const { registry, register } = await clusterWorld({ level: 6 })
+  const { registry, register } = await clusterWorld()
   await register('a', here, ttl('passing'))
   const node = aNode({
     id: '11111111-1111-4111-8111-111111111111',

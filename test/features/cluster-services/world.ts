@@ -38,9 +38,8 @@ const access: AccessControl = {
   },
 }
 
-export async function clusterWorld({ level = 4, networks = ['10.1.0.0/16', 'fd00::/8'] } = {}) {
+export async function clusterWorld({ networks = ['10.1.0.0/16', 'fd00::/8'] } = {}) {
   const { registry, clock, api: catalog } = registryWorld()
-  registry.apply({ type: 'raise-format-level', level })
   const tools = { clock, random: seededRandom(1), log, metrics }
   const local = await openLocalAgent(
     { ...tools, wallNowMs: () => 0, catalog, clusterSize: () => 1 },
@@ -67,16 +66,10 @@ export async function clusterWorld({ level = 4, networks = ['10.1.0.0/16', 'fd00
   )
   const parts = { routes, log, access }
   const leader = dispatcher(feature.handlers?.({} as RegistryContext) ?? [], parts)
-  const oldServer = {
-    name: 'old',
-    host: '10.1.0.2',
-    status: 'alive',
-    tags: { role: 'consul', id: 'old', port: '8300', format: String(level) },
-  }
   // This server gets no share of the probes, because their targets are made up.
   const askLeader: ApiHandler = async (request) =>
     request.path === presencePath ? replyOf(new Error('no probes')) : classified(leader)(request)
-  const cluster = { pool: { members: () => [oldServer] }, ask: askLeader } as unknown as ClusterPorts
+  const cluster = { ask: askLeader } as unknown as ClusterPorts
   const core = { self, local, clock } as unknown as AgentContext
   const agent = dispatcher(
     [...bindRoutes(agentRoutes, core), ...(feature.agentHandlers?.(core) ?? [])],

@@ -266,7 +266,6 @@ test('a graph with too many edges is cut, and says so', async () => {
 })
 
 test('a mode without any mesh gateway leads to one that is absent', async () => {
-  world.registry.apply({ type: 'raise-format-level', level: 5 })
   await inMesh('web', 'db')
   await put('/v1/config', { Kind: 'service-resolver', Name: 'db', Redirect: { Datacenter: 'dc2' } })
   await put('/v1/config', { Kind: 'proxy-defaults', Name: 'global', MeshGateway: { Mode: 'local' } })
@@ -276,7 +275,6 @@ test('a mode without any mesh gateway leads to one that is absent', async () => 
 })
 
 test('a caller depends on the mesh gateways of its datacenter, about which no intention decides', async () => {
-  world.registry.apply({ type: 'raise-format-level', level: 5 })
   await inMesh('web', 'db')
   await register('edge', 'b', { Kind: 'mesh-gateway' })
   await put('/v1/config', { Kind: 'service-resolver', Name: 'db', Redirect: { Datacenter: 'dc2' } })

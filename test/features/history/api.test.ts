@@ -15,10 +15,7 @@ function historyApi(rules?: string) {
   )
   const write = (...commands: readonly Command[]): void => commands.forEach((each) => registry.apply(each))
   // With versions of keys, the registry gives each entry a time.
-  write(
-    { type: 'limit-key-versions', limits: { perKey: 1, bytes: 1_000 } },
-    { type: 'raise-format-level', level: 4 },
-  )
+  write({ type: 'limit-key-versions', limits: { perKey: 1, bytes: 1_000 } })
   write(limitTo(1_000_000), instance('web-1', 'passing'), instance('db-1', 'passing', { node: 'n2' }))
   write(
     instance('web-1', 'critical', { output: 'refused' }),
@@ -36,8 +33,8 @@ test('an entry has the documented fields', async () => {
   expect((await historyApi().get('history?service=web&limit=1')).json).toEqual([
     {
       ID: 5,
-      Index: 16,
-      Time: '2023-11-14T22:13:35Z',
+      Index: 15,
+      Time: '2023-11-14T22:13:34Z',
       Kind: 'check',
       Node: 'n1',
       ServiceID: 'web-1',
@@ -60,13 +57,13 @@ test.each([
   ['service=DB', [7, 4]],
   ['service=db&service=web&node=n1', [5, 2]],
   ['instance=web-1', [5, 2]],
-  ['since=2023-11-14T22:13:35Z', [7, 6, 5]],
-  ['until=2023-11-14T23:13:33+01:00', [2, 1]],
+  ['since=2023-11-14T22:13:34Z', [7, 6, 5]],
+  ['until=2023-11-14T23:13:32+01:00', [2, 1]],
   ['since=1h', []],
   ['since=36500d12h', [7, 6, 5, 4, 3, 2, 1]],
-  ['after=6&after-index=17', [7]],
+  ['after=6&after-index=16', [7]],
   // A restore has undone this entry, and used its ID again.
-  ['after=6&after-index=15', [7, 6, 5]],
+  ['after=6&after-index=14', [7, 6, 5]],
   ['filter=Kind==node&limit=1', [7]],
   ['before=5&limit=2', [4, 3]],
   ['after=2&limit=2', [4, 3]],
@@ -134,14 +131,11 @@ test('without a history the answer is an error, not an empty list', async () => 
     status: 404,
     text: expect.stringContaining('health_history_size'),
   })
-  expect((await ask(registryWorld().api, 'GET /v1/health/timelines')).text).toContain(
-    'all servers run release 0.4.0',
-  )
 })
 
 test('timelines tell since when each status holds', async () => {
   const { get } = historyApi()
-  const since = { Status: 'critical', Since: '2023-11-14T22:13:35Z', SinceIsExact: true }
+  const since = { Status: 'critical', Since: '2023-11-14T22:13:34Z', SinceIsExact: true }
   expect((await get('timelines?of=instances&node=N1')).json).toEqual([
     {
       Node: 'n1',
@@ -172,12 +166,10 @@ test('a token sees only the history of its nodes and services, and a page is ful
   expect((await other.get('timelines')).json).toMatchObject([{ ServiceName: 'db' }])
 })
 
-const level5: Command = { type: 'raise-format-level', level: 5 }
 const web1 = { Node: 'n1', ServiceID: 'web-1' }
 
 test('a service that is gone is listed on request with its cause, until somebody dismisses it', async () => {
-  const { get, write, send } = historyApi()
-  write(level5)
+  const { get, send } = historyApi()
   await send('PUT /v1/catalog/deregister?cause=crashed&exit-code=0&output=it%20exited', web1)
   const cause = { Cause: 'crashed', ExitCode: 0, Output: 'it exited' }
   expect((await get('timelines')).json).toMatchObject([
@@ -196,12 +188,6 @@ test('a service that is gone is listed on request with its cause, until somebody
   expect((await get('timelines?gone&service=web')).json).toEqual([])
 })
 
-test('below format level 5, an instance leaves without its cause', async () => {
-  const { get, send } = historyApi()
-  await send('PUT /v1/catalog/deregister?cause=crashed', web1)
-  expect((await get('history?states&limit=1')).json).toMatchObject([{ Kind: 'deregistration', Cause: '' }])
-})
-
 test.each([
   ['cause=bored', web1, 'invalid cause "bored"; use crashed'],
   ['exit-code=1', web1, 'invalid cause ""'],
@@ -215,7 +201,7 @@ test.each([
 
 test('a waiting reader learns of a dismissal', async () => {
   const { get, write, send, clock } = historyApi()
-  write(level5, crash())
+  write(crash())
   const waiting = get(
     `timelines?gone&service=web&index=${(await get('timelines')).headers['X-Consul-Index']}`,
   )
@@ -239,7 +225,7 @@ test.each([
 ])('with %s, dismissing %s answers %i and leaves %j to see', async (rules, name, status, left) => {
   const { get, write, send } = historyApi(`node_prefix "" { policy = "read" } ${rules}`)
   const service = aService({ id: 'proxy', name: 'web-sidecar-proxy' })
-  write(level5, { type: 'register', node: aNode({ name: 'n1' }), skipNodeUpdate: true, service, checks: [] })
+  write({ type: 'register', node: aNode({ name: 'n1' }), skipNodeUpdate: true, service, checks: [] })
   write(crash(), crash('proxy'))
   expect((await send(`DELETE /v1/health/gone/${name}`)).status).toBe(status)
   expect((await get('timelines?gone&filter=State==gone')).json).toMatchObject(

@@ -5,7 +5,6 @@ import { dayUntil } from '../../../src/features/history/strip.ts'
 import { historyEntries } from '../../../src/features/history/tables.ts'
 import type { Command } from '../../../src/state/index.ts'
 import { aNode, aService } from '../../state/builders.ts'
-import { newStore } from '../../support/new-store.ts'
 import { check, HistoryWorld, instance, limitTo, removal } from './world.ts'
 
 test('an instance leaves entries when it comes, changes its status and goes, but not for a new output', () => {
@@ -153,18 +152,6 @@ test('the history counts as history for the quota', () => {
   for (const world of [off, on]) world.write(instance('web-1', 'passing'))
   expect(on.store.usage().recordBytes).toBe(off.store.usage().recordBytes)
   expect(on.store.usage().historyBytes).toBeGreaterThan(off.store.usage().historyBytes)
-})
-
-test('a cluster with a lower format level restores a backup without its history', () => {
-  const world = new HistoryWorld()
-  world.write(instance('web-1', 'passing'))
-  const old = newStore()
-  old.apply(2, { type: 'raise-format-level', level: 3 })
-  const [adoption, restoring] = [old.adoption(2), old.restore('log')]
-  for (const chunk of world.store.snapshot())
-    for (const adopted of adoption.add(chunk)) restoring.add(adopted)
-  restoring.finish(3)
-  expect([old.sizes().instances, old.store(historyEntries).current().lastId]).toEqual([1, 0])
 })
 
 test.each([1, 2, 3])(

@@ -1,15 +1,14 @@
 import { describe, expect, test } from 'vitest'
+import { floorLevel } from '../../../src/base/format-level.ts'
 import { seededRandom } from '../../../src/base/random.ts'
 import type { Ending } from '../../../src/base/rules/ending.ts'
 import { ownerKey, startingOutput } from '../../../src/state/container-marks.ts'
 import { isFlapping, outageSince, serviceState } from '../../../src/features/history/states.ts'
 import { dayUntil } from '../../../src/features/history/strip.ts'
-import { historyEntries, historyLimit, historyTimelines } from '../../../src/features/history/tables.ts'
 import { goneBytesMax } from '../../../src/features/history/timelines.ts'
 import type { CheckData, CheckStatus, Command, ServiceData } from '../../../src/state/index.ts'
 import { aCheck, aNode, aService } from '../../state/builders.ts'
-import { newStore } from '../../support/new-store.ts'
-import { check, crash, HistoryWorld, instance, limitTo, removal } from './world.ts'
+import { check, crash, HistoryWorld, instance, removal } from './world.ts'
 
 class World extends HistoryWorld {
   constructor(...commands: readonly Command[]) {
@@ -364,23 +363,8 @@ test('below format level 5 nothing is starting, gone or flapping, and an earlier
   world.write(down(), up(), down(), up(), down(), leave(), probed('web-2'))
   expect(world.timelines.copy().filter((each) => each.failures ?? each.loss)).toEqual([])
   expect(world.timelines.service('web')?.status).toBe('critical')
-  world.write({ type: 'raise-format-level', level: 5 }, leave('web-2'))
+  world.write({ type: 'raise-format-level', level: floorLevel }, leave('web-2'))
   expect(world.timelines.gone('web')?.loss?.cause).toBe('failing')
-})
-
-test('a cluster at level 4 restores a backup without the newer records, and begins its timelines anew', () => {
-  const world = new World(up('db-1'), crash('db-1'), probed('web-1'), up('web-2'))
-  const old = newStore()
-  old.apply(2, { type: 'raise-format-level', level: 4 })
-  const [adoption, restoring] = [old.adoption(2), old.restore('log')]
-  for (const chunk of world.store.snapshot())
-    for (const adopted of adoption.add(chunk)) restoring.add(adopted)
-  restoring.finish(3)
-  const records = [old.store(historyEntries).current().copy(), old.store(historyTimelines).current().copy()]
-  expect(JSON.stringify(records)).not.toMatch(/starting|crashed|failures/)
-  expect(old.table(historyLimit).all().run().value).toEqual([])
-  old.apply(4, limitTo(1_000_000), world.time)
-  expect(old.store(historyTimelines).current().counts('web')).toMatchObject({ total: 2, critical: 1 })
 })
 
 test.each([1, 2, 3])('a server that restarts from snapshots agrees about all states, seed %i', (seed) => {

@@ -1,5 +1,6 @@
 /** The changes of intentions, entries and overrides, with their authors. */
 import { expect, onTestFinished, test } from 'vitest'
+import { floorLevel } from '../../../src/base/format-level.ts'
 import { startListener } from '../../../src/api/http/listener.ts'
 import { trafficChanges } from '../../../src/features/history/tables.ts'
 import { ChangeLog, changesMax, ofSubjectMax } from '../../../src/features/history/traffic/change-log.ts'
@@ -14,17 +15,16 @@ import { ask, registryWorld } from '../../support/api-world.ts'
 import { routes } from '../../support/routes.ts'
 import { crash, HistoryWorld, instance, limitTo } from './world.ts'
 
-const setUp = (level: number): readonly Command[] => [
+const setUp: readonly Command[] = [
   { type: 'limit-key-versions', limits: { perKey: 1, bytes: 1_000 } },
-  { type: 'raise-format-level', level },
   limitTo(1_000_000),
   instance('web-1', 'passing'),
   instance('db-1', 'passing', { node: 'n2' }),
 ]
 
-function api(level = 5) {
+function api() {
   const world = aclWorld()
-  for (const command of setUp(level)) world.registry.apply(command)
+  for (const command of setUp) world.registry.apply(command)
   const changes = async (query = '', secret?: string) =>
     (await world.ask(`GET /v1/health/traffic-changes?${query}`, '', secret)).json as TrafficChangeJson[]
   /** The changes that a request adds, oldest first and in short. */
@@ -169,12 +169,9 @@ test('a reader sees the changes of what it may read, and authors only with acl:r
   expect(await changes('', '')).toEqual([])
 })
 
-test('without a record the endpoint says why, and a log of level 4 records nothing', async () => {
-  const { world } = api(4)
-  await world.ask('PUT /v1/catalog/override', drainWeb)
+test('without a record the endpoint says why', async () => {
+  const { world } = api()
   const answer = () => world.ask('GET /v1/health/traffic-changes')
-  expect(await answer()).toMatchObject({ status: 404, text: expect.stringContaining('0.5.0') })
-  world.registry.apply({ type: 'raise-format-level', level: 5 })
   expect((await answer()).json).toEqual([])
   await world.ask(`PUT ${webToDb}`, { Action: 'deny' })
   world.registry.apply(limitTo(0))
@@ -190,7 +187,7 @@ function drain(maintenance: string, expiresAt?: number): Command {
   return changeOverrides([{ ...target, set: { parts: { maintenance }, origin } }])
 }
 
-function stateWorld(level = 5) {
+function stateWorld(level = floorLevel) {
   const world = new HistoryWorld(1_000_000, level)
   world.write(instance('web-1', 'passing'))
   const all = () => world.store.store(trafficChanges).current().copy()
@@ -236,12 +233,18 @@ test('a restore keeps the changes that it undoes, and is one itself', () => {
   expect([Buffer.concat([...world.store.snapshot()]), world.store.hash()]).toEqual([before, hash])
 })
 
-test('a new cluster takes the changes of a backup, and one of level 4 takes none', () => {
+test('a log of level 4 records nothing', () => {
+  const { world, story } = stateWorld(4)
+  world.write(drain('old'), { type: 'raise-format-level', level: floorLevel }, drain('new'))
+  expect(story()).toEqual(['new'])
+})
+
+test('a new cluster takes the changes of a backup', () => {
   const { world } = stateWorld()
   world.write(drain('saved'))
-  const [fresh, old] = [stateWorld(), stateWorld(4)]
-  for (const { restore } of [fresh, old]) restore([...world.store.snapshot()])
-  expect([fresh.story(), old.story()]).toEqual([['saved', 'restore'], []])
+  const { restore, story } = stateWorld()
+  restore([...world.store.snapshot()])
+  expect(story()).toEqual(['saved', 'restore'])
 })
 
 test('the author of a change is in the log also while keys have no versions', () => {
@@ -271,7 +274,7 @@ test('a full log drops the past of what changes all the time, and then the oldes
 
 test('the commands print changes of traffic, and an exit code without an output', async () => {
   const { api: handler, registry } = registryWorld()
-  for (const command of setUp(5)) registry.apply(command)
+  for (const command of setUp) registry.apply(command)
   const listener = await startListener({ routes, handler }, { host: '127.0.0.1', port: 0 })
   onTestFinished(() => listener.stop())
   const environment = { CONSUL_HTTP_ADDR: `127.0.0.1:${listener.address.port}` }

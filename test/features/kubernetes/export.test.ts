@@ -1,7 +1,6 @@
 /** The way from the catalog into an imitation of Kubernetes. */
 import { expect, test } from 'vitest'
 import { withToken } from '../../../src/api/with-token.ts'
-import { gates } from '../../../src/base/format-level.ts'
 import { exportOf } from '../../../src/features/kubernetes/exports.ts'
 import { slices } from '../../../src/features/kubernetes/objects.ts'
 import { apiRequest } from '../../../src/ports/request.ts'
@@ -84,7 +83,6 @@ test('the instances of a shared name are not exported', async () => {
 
 test('the tag of a listed name asks for no export', async () => {
   const world = await World.start()
-  await world.registry.write({ type: 'raise-format-level', level: gates.listedNames })
   await register(world, 'orders-1')
   const peers = peersIn((command) => world.registry.write(command))
   await peers.create('east')
@@ -292,7 +290,7 @@ test.each(['node_prefix', 'service_prefix'])(
         Address,
         Service: { Service: 'orders', Port: 5000, Tags: ['k8s-export'] },
       })
-    const world = await World.start(5, acl)
+    const world = await World.start(acl)
     const start = () =>
       world.agent({
         register: false,

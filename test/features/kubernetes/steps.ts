@@ -13,11 +13,11 @@ export function setPods({ kube }: Pick<World, 'kube'>, pods: Readonly<Record<str
 }
 
 /** An agent has registered the ready pod `web-1`. */
-export async function running({ level = 5, service = aService('web') } = {}): Promise<{
+export async function running({ service = aService('web') } = {}): Promise<{
   world: World
   agent: Agent
 }> {
-  const world = await World.start(level)
+  const world = await World.start()
   world.kube.put(service)
   setPods(world, { 'web-1': 'ready' })
   const agent = world.agent()

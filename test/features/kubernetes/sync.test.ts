@@ -101,18 +101,6 @@ describe('pods', () => {
     })
   })
 
-  test('below format level 5 the pod leaves too, and the log has no cause', async () => {
-    const { world } = await running({ level: 4 })
-    const commands: unknown[] = []
-    const write = world.registry.write.bind(world.registry)
-    world.registry.write = (command) => (commands.push(command), write(command))
-    world.kube.put(aPod('web-1', afterExit('Failed', 3)))
-    setPods(world, {})
-    await world.atOnce(() => world.pods() === '')
-    expect(commands).toHaveLength(1)
-    expect(JSON.stringify(commands)).not.toContain('crashed')
-  })
-
   test('a pod that moves between slices stays, and one that has lost its label leaves in order', async () => {
     const { world } = await running()
     world.kube.put(aPod('web-1', { phase: 'Running' }))
@@ -358,7 +346,7 @@ test("the manual's policy is enough, a refused name holds up no other, and a del
     string,
     string
   >
-  const world = await World.start(5, acl)
+  const world = await World.start(acl)
   world.kube.put(aService('web'), aService('bank'), aSlice('bank', [anEndpoint('bank-9')]))
   setPods(world, { 'web-1': 'ready' })
   const agent = world.agent({ api: withToken(acl.api, () => token['SecretID'] ?? '') })
@@ -383,7 +371,7 @@ test('instances that the token can no longer read are reported, and removed when
   const { ID } = (await acl.ask('PUT /v1/acl/policy', policy(''))).json as { ID: string }
   const token = (await acl.ask('PUT /v1/acl/token', { Policies: [{ ID }] })).json as { SecretID: string }
   const api = withToken(acl.api, () => token.SecretID)
-  const world = await World.start(5, acl)
+  const world = await World.start(acl)
   world.kube.put(aService('web'))
   setPods(world, { 'web-1': 'ready' })
   const first = world.agent({ api })

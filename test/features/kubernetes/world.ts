@@ -65,12 +65,11 @@ export class World {
     this.api = api
   }
 
-  static async start(level = 5, server: Pick<World, 'registry' | 'api'> = registryWorld()): Promise<World> {
+  static async start(server: Pick<World, 'registry' | 'api'> = registryWorld()): Promise<World> {
     const world = new World(server)
     const { registry } = world
     let ids = 0
     registry.newId = () => `bbbbbbbb-0000-4000-8000-${String(++ids).padStart(12, '0')}`
-    registry.apply({ type: 'raise-format-level', level })
     registry.apply({ type: 'limit-health-history', bytesMax: 1_000_000 })
     onTestFinished(async () => {
       for (const stop of world.#stops.toReversed()) await stop()

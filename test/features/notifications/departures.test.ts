@@ -1,12 +1,10 @@
-/** What the way in which an instance leaves means for alerts, at format level 6 and from level 7. */
+/** What the way in which an instance leaves means for alerts. */
 import { expect, test } from 'vitest'
 import { changeOverrides } from '../../../src/features/overrides/table.ts'
-import { historyEntries, historyTimelines } from '../../../src/features/history/tables.ts'
-import { ledgerOf } from '../../../src/features/notifications/ledger.ts'
 import type { CheckData, Command, ServiceData } from '../../../src/state/index.ts'
 import { aCheck, aNode, aService } from '../../state/builders.ts'
 import { check, crash, HistoryWorld, removal, sdkDrain } from '../history/world.ts'
-import { PagedWorld, pagers } from './paged-world.ts'
+import { PagedWorld } from './paged-world.ts'
 import { silence, times } from './world.ts'
 
 type Steps = readonly (Command | number)[]
@@ -51,70 +49,53 @@ const meshStarts = [20, start('a'), proxy(starting), 3, up('a'), proxy(passing)]
 const prod = 'prod in ServiceTags'
 const below = (count: number): string => `ServiceName == web and Healthy < ${count}`
 
-// The results are the number of pages, and whether an alert is open in the end: first at level 6, then at level 7.
-test.each<[string, Steps, string, string, string?]>([
-  ['the SDK stops a failing instance', [down('a'), 15, ...stop('a')], '1', '1 open'],
-  ['it restarts one sooner than `for`', times(4, () => [down('a'), 2, ...stop('a')]), '0', '1 open'],
-  [
-    'it stops a replacement that is starting',
-    [up('a'), die('a'), 15, start('a'), ...stop('a')],
-    '1',
-    '1 open',
-  ],
+// The results are the number of pages, and whether an alert is open in the end.
+test.each<[string, Steps, string, string?]>([
+  ['the SDK stops a failing instance', [down('a'), 15, ...stop('a')], '1 open'],
+  ['it restarts one sooner than `for`', times(4, () => [down('a'), 2, ...stop('a')]), '1 open'],
+  ['it stops a replacement that is starting', [up('a'), die('a'), 15, start('a'), ...stop('a')], '1 open'],
   [
     'it stops a healthy instance while the other one crashes',
     [up('a'), up('b'), drain('a'), die('b'), leave('a')],
-    '0',
     '1 open',
   ],
   [
     'it stops a healthy instance, whose check then fails',
     [up('a'), drain('a'), down('a'), 15, leave('a')],
     '0',
-    '0',
   ],
-  ['it stops a new service that is starting', [start('a'), drain('a'), down('a'), 15, leave('a')], '0', '0'],
-  [
-    'it stops a failing instance on a drained node',
-    [down('a'), 15, maintainNode('a'), ...stop('a')],
-    '1',
-    '1',
-  ],
-  ['an operator retires a failing instance', [down('a'), 15, maintain('a'), leave('a')], '1', '1'],
-  ['production crashes', [up('a'), up('s'), die('a')], '0', '1 open', prod],
+  ['it stops a new service that is starting', [start('a'), drain('a'), down('a'), 15, leave('a')], '0'],
+  ['it stops a failing instance on a drained node', [down('a'), 15, maintainNode('a'), ...stop('a')], '1'],
+  ['an operator retires a failing instance', [down('a'), 15, maintain('a'), leave('a')], '1'],
+  ['production crashes', [up('a'), up('s'), die('a')], '1 open', prod],
   [
     'production crashes, with labels too long to keep',
     [register('a', passing, { tags: ['prod', 'x'.repeat(20_000)] }), up('b'), die('a')],
     '1 open',
-    '1 open',
     prod,
   ],
-  ['staging crashes', [up('a'), up('s'), die('s')], '1 open', '0', prod],
+  ['staging crashes', [up('a'), up('s'), die('s')], '0', prod],
   [
     'production crashes while staging flaps',
     [up('a'), ...times(3, () => [down('s'), up('s')]), die('a')],
-    '0',
     '1 open',
     prod,
   ],
   [
     'production crashes while staging restarts with new IDs',
     [up('a'), up('s'), ...times(3, (at) => [up(`s${at}`), die(`s${at}`)]), die('a')],
-    '0',
     '1 open',
     prod,
   ],
   [
     'a crash follows one on a silenced node',
     [silence({ node: 'a' }), up('a'), up('b'), up('c'), die('a'), die('b')],
-    '0',
     '1 open',
   ],
-  ['only a drained standby remains', [up('a'), up('b'), maintain('a'), leave('b')], '0', '1 open', below(1)],
+  ['only a drained standby remains', [up('a'), up('b'), maintain('a'), leave('b')], '1 open', below(1)],
   [
     'the SDK leaves only a drained standby',
     [up('a'), up('b'), maintain('a'), ...stop('b')],
-    '0',
     '1 open',
     below(1),
   ],
@@ -122,20 +103,17 @@ test.each<[string, Steps, string, string, string?]>([
     'an operator drains all, and one leaves',
     [up('a'), up('b'), maintain('a'), maintainNode('b'), ...stop('b')],
     '0',
-    '0',
     below(1),
   ],
   [
     'an operator drains a replacement',
     [up('a'), up('b'), maintain('a'), leave('b'), up('b'), maintain('b')],
     '0',
-    '0',
     below(1),
   ],
   [
     'only drained standbys remain, and one of them leaves',
     [up('a'), up('b'), up('c'), maintain('a'), maintain('c'), leave('b'), leave('c')],
-    '0',
     '1 open',
     below(1),
   ],
@@ -143,39 +121,29 @@ test.each<[string, Steps, string, string, string?]>([
     'the SDK stops all, and one drains for longer than `for`',
     [up('a'), up('b'), drain('a'), ...stop('b'), 15, leave('a')],
     '0',
-    '0',
     'Healthy < 1',
   ],
-  ['the last instance is killed while it drains', [up('a'), drain('a'), 40], '0', '1 open', below(1)],
-  [
-    'that happens beside a standby',
-    [up('a'), up('b'), maintain('a'), drain('b'), 40],
-    '0',
-    '1 open',
-    below(1),
-  ],
+  ['the last instance is killed while it drains', [up('a'), drain('a'), 40], '1 open', below(1)],
+  ['that happens beside a standby', [up('a'), up('b'), maintain('a'), drain('b'), 40], '1 open', below(1)],
   [
     'or beside a standby that sorts last',
     [up('a'), up('b'), maintain('b'), drain('a'), 40],
-    '0',
     '1 open',
     below(1),
   ],
-  ['or while there were too few already', [up('a'), 15, drain('a')], '1', '2 open', below(3)],
-  ['or on a drained node', [up('a'), maintainNode('a'), drain('a'), 40], '0', '0', below(1)],
-  ['an operator takes over a killed drain', [up('a'), drain('a'), 60, maintain('a')], '0', '1', below(1)],
+  ['or while there were too few already', [up('a'), 15, drain('a')], '2 open', below(3)],
+  ['or on a drained node', [up('a'), maintainNode('a'), drain('a'), 40], '0', below(1)],
+  ['an operator takes over a killed drain', [up('a'), drain('a'), 60, maintain('a')], '1', below(1)],
   [
     'an operator drains the rest, but not the killed one',
     [up('a'), up('b'), drain('a'), 60, maintain('b'), 40],
-    '0',
     '1 open',
     below(1),
   ],
-  ['too few become none', [up('a'), 15, leave('a')], '1 open', '2 open', below(3)],
+  ['too few become none', [up('a'), 15, leave('a')], '2 open', below(3)],
   [
     'too few become none twice, and then enough',
     [...times(2, () => [up('a'), 15, leave('a'), 15]), up('a'), up('b')],
-    '1',
     '3',
     below(2),
   ],
@@ -183,35 +151,23 @@ test.each<[string, Steps, string, string, string?]>([
     'a service restarts sooner than `for`, and its proxy keeps failing',
     [...proxyFails, ...times(5, () => [leave('a'), proxyLeaves, up('a'), proxy(failing), 2])],
     '1 open',
-    '1 open',
   ],
   [
     'a start follows a scale to zero through maintenance',
     [up('a'), maintain('a'), ...proxyFails, proxyLeaves, leave('a'), ...meshStarts],
-    '0',
     '0',
   ],
   [
     'a proxy crashes, and its service leaves',
     [up('a'), proxy(passing), { ...crash('a-sidecar-proxy'), node: 'a' } as Command, leave('a')],
     '1 open',
-    '1 open',
   ],
-  [
-    'a service returns without its proxy',
-    [...proxyFails, proxyLeaves, leave('a'), up('a')],
-    '1 open',
-    '1 open',
-  ],
-  ['a running service loses its proxy', [...proxyFails, proxyLeaves], '1 open', '1 open'],
-])('%s', async (...[, steps, before, after, filter]) => {
-  const results: string[] = []
-  for (const level of [6, 7]) {
-    const world = new PagedWorld({ for: '5s', filter }, level)
-    const { length } = await world.pagesDuring(...steps, 25)
-    results.push(world.open.length > 0 ? `${length} open` : `${length}`)
-  }
-  expect(results).toEqual([before, after])
+  ['a service returns without its proxy', [...proxyFails, proxyLeaves, leave('a'), up('a')], '1 open'],
+  ['a running service loses its proxy', [...proxyFails, proxyLeaves], '1 open'],
+])('%s', async (...[, steps, expected, filter]) => {
+  const world = new PagedWorld({ for: '5s', filter })
+  const { length } = await world.pagesDuring(...steps, 25)
+  expect(world.open.length > 0 ? `${length} open` : `${length}`).toBe(expected)
 })
 
 const retag = (id: string, tag: string): Command => {
@@ -221,21 +177,17 @@ const retag = (id: string, tag: string): Command => {
   ])
 }
 
-test.each<[string, Steps, number[]]>([
-  ['hides the tag of one that crashes', [up('a'), up('b'), retag('a', '!prod'), die('a')], [0, 1]],
-  ['hides the tag of the last one, which crashes', [up('a'), retag('a', '!prod'), die('a')], [0, 1]],
-  ['hides the tag of one that fails', [up('a'), retag('a', '!prod'), down('a')], [1, 1]],
-  ['gives the tag to one that crashes', [up('a'), up('s'), retag('s', 'prod'), die('s')], [1, 0]],
-  ['gives the tag to one that fails', [up('a'), up('s'), retag('s', 'prod'), down('s')], [0, 0]],
-])('pages of a tag filter at levels 7 and 8, if an override %s', async (_, steps, expected) => {
-  const pages: number[] = []
-  for (const level of [7, 8])
-    pages.push((await new PagedWorld({ for: '5s', filter: prod }, level).pagesDuring(...steps, 25)).length)
-  expect(pages).toEqual(expected)
+test.each<[string, Steps, number]>([
+  ['hides the tag of one that crashes', [up('a'), up('b'), retag('a', '!prod'), die('a')], 1],
+  ['hides the tag of the last one, which crashes', [up('a'), retag('a', '!prod'), die('a')], 1],
+  ['hides the tag of one that fails', [up('a'), retag('a', '!prod'), down('a')], 1],
+  ['gives the tag to one that crashes', [up('a'), up('s'), retag('s', 'prod'), die('s')], 0],
+  ['gives the tag to one that fails', [up('a'), up('s'), retag('s', 'prod'), down('s')], 0],
+])('pages of a tag filter, if an override %s', async (_, steps, expected) => {
+  expect(await new PagedWorld({ for: '5s', filter: prod }).pagesDuring(...steps, 25)).toHaveLength(expected)
 })
 
 const flapsAndDies = [...times(3, () => [up('a'), 1, die('a')]), 15]
-const relapse = [up('a'), 20, die('a'), 15]
 
 test('Alertmanager gets new labels for each relapse, which last through elections and restores until the recovery', async () => {
   const world = new PagedWorld({ format: 'alertmanager', for: '5s' })
@@ -251,37 +203,6 @@ test('Alertmanager gets new labels for each relapse, which last through election
   }
   await world.pagesDuring(up('a'), 320)
   expect(world.open).toEqual([])
-})
-
-test.each(pagers)('the rise to level 7 repeats no alert at %s, and all resolve later', async (format) => {
-  const world = new PagedWorld({ format, for: '5s' }, 6)
-  await world.pagesDuring(...flapsAndDies, ...relapse)
-  expect(await world.pagesDuring({ type: 'raise-format-level', level: 7 }, 70)).toEqual([])
-  expect(world.open).not.toEqual([])
-  await world.pagesDuring(up('a'), 320)
-  expect(world.open).toEqual([])
-})
-
-test('a cluster at level 6 stores nothing of level 7, not even from a backup', async () => {
-  const newFieldsIn = ({ state }: PagedWorld): string[] => {
-    const { announced, outages, queue } = ledgerOf(state)
-    const history = [
-      state.store(historyEntries).current().copy(),
-      state.store(historyTimelines).current().copy(),
-    ]
-    const json = JSON.stringify([history, announced.all(), outages.all(), queue.all()])
-    return ['labels', 'isUnplanned', 'outage', 'previousOutage'].filter((name) => json.includes(`"${name}":`))
-  }
-  const [held, newest] = [new PagedWorld({ for: '5s' }, 6), new PagedWorld({ for: '5s' }, 7)]
-  for (const world of [held, newest]) {
-    world.isReceiverDown = true
-    await world.pagesDuring(...flapsAndDies, ...relapse, up('a'), up('b'), maintain('a'), leave('b'))
-  }
-  expect(newFieldsIn(held)).toEqual([])
-  const backup = [...newest.state.snapshot()]
-  for (const world of [held, newest]) world.restore(backup)
-  expect(newFieldsIn(held)).toEqual([])
-  expect(newFieldsIn(newest)).toHaveLength(4)
 })
 
 test("a lost instance's labels count towards the size of the history", () => {

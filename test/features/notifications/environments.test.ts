@@ -7,7 +7,7 @@ import { decodeReport, reportRequest } from '../../../src/ports/condition-report
 import type { CheckStatus } from '../../../src/state/index.ts'
 import { tokens } from '../../support/access-control.ts'
 import { check, instance, removal } from '../history/world.ts'
-import { atLevel, node, watchOf, World } from './world.ts'
+import { node, watchOf, World } from './world.ts'
 
 const pager = { format: 'pagerduty', conditions: true }
 const room = { bytesMax: 4_000, bytesOf: (text: string) => text.length }
@@ -71,12 +71,11 @@ test.for([
   expect((await pages(world)).map(({ Namespace }) => Namespace)).toEqual(expected)
 })
 
-test('an alert that is open at the upgrade gets its recovery, once its successor is open', async () => {
-  const world = new World({ ...pager, recovery_for: '0s' }, atLevel(8))
-  fill(world, ['dev'])
+test('the alert of a code gets its recovery once that of the namespace is open', async () => {
+  const world = new World({ ...pager, recovery_for: '0s' })
+  fill(world, ['dev', 'prod'], 0)
   const [old] = await pages(world)
-  expect(old?.['Title']).toBe('[CRITICAL] dc1: namespace-full on s1')
-  world.write(...atLevel(9))
+  fill(world, ['dev'])
   expect(await pages(world)).toMatchObject([
     { IsRecovery: false, Namespace: 'dev' },
     { IsRecovery: true, DedupKey: old?.['DedupKey'] },
@@ -84,8 +83,8 @@ test('an alert that is open at the upgrade gets its recovery, once its successor
 })
 
 /** A host with an instance in each of these namespaces. */
-async function hostIn(names: readonly string[], fields: object = {}, level = 9) {
-  const world = new World({ ...pager, ...fields }, atLevel(level))
+async function hostIn(names: readonly string[], fields: object = {}) {
+  const world = new World({ ...pager, ...fields })
   const writeIn: World['writeIn'] = (name, ...commands) =>
     name === 'default' ? world.write(...commands) : world.writeIn(name, ...commands)
   const become = (status: CheckStatus): void => {
@@ -140,16 +139,13 @@ test.for(['default', 'prod'])(
   },
 )
 
-test.for([
-  [8, undefined],
-  [9, ['dev']],
-] as const)('a row that opened at level %i keeps its labels', async ([level, names]) => {
-  const { world } = await hostIn(['dev'], { format: 'json' }, level)
+test.for([undefined, 'dev'])('a row that opened with instances in %s keeps its labels', async (name) => {
+  const names = name && [name]
+  const { world } = await hostIn(names || [], { format: 'json' })
   for (const status of ['warning', 'critical', 'passing'] as const) {
     world.write(node(status))
     const changes = (await world.messagesAfter(90)).flatMap((message) => message.changes)
     expect(changes.map(({ hostNamespaces }) => hostNamespaces)).toEqual([names])
-    world.write(...atLevel(9))
     world.writeIn('prod', node('passing'), instance('web-1', 'passing'))
   }
 })

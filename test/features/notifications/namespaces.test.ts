@@ -188,7 +188,7 @@ test('a minimum of instances applies only where the service has been', async () 
   expect(await titles(world)).toEqual(['[CRITICAL] dc1/prod: web has no instance'])
 })
 
-test('a condition from an agent of 0.9.0 is reported once, and again when it reaches another namespace', async () => {
+test('a condition whose report has no parts is reported once, and again when it reaches another namespace', async () => {
   const world = await healthy({ conditions: true })
   for (const namespaceCount of [1, 2]) {
     const nodes = [{ node: 's1', isServer: true, message: 'full', namespaceCount }]

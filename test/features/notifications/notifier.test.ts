@@ -8,14 +8,7 @@ import type { Authorizer } from '../../../src/ports/access.ts'
 import type { CheckStatus, Command } from '../../../src/state/index.ts'
 import { aCheck, aNode, aService } from '../../state/builders.ts'
 import { check, instance, limitTo, removal } from '../history/world.ts'
-import { atLevel, node, watchOf, World as AnyWorld } from './world.ts'
-
-/** Nothing is gone or flapping at this level. outages.test.ts has the next. */
-class World extends AnyWorld {
-  constructor(fields: object = {}, setup = atLevel(4)) {
-    super(fields, setup)
-  }
-}
+import { node, toFloor, watchOf, World } from './world.ts'
 
 async function withAnnounced(fields: object = {}): Promise<World> {
   const world = new World(fields)
@@ -36,7 +29,8 @@ test('a failure and its recovery are sent once each, after they have lasted', as
 
 test('a check that recovers in time sends nothing, even if it passes only between two looks', async () => {
   const world = new World()
-  for (let round = 0; round < 4; round++) {
+  // One more round would count as flapping.
+  for (let round = 0; round < 2; round++) {
     world.write(instance('web-1', 'passing'), instance('web-1', 'critical'))
     expect(await world.after(29)).toEqual([])
   }
@@ -55,10 +49,12 @@ test('an announced check that flaps stays announced', async () => {
 test('a check that alternates between warning and critical fails all the time', async () => {
   const world = new World()
   const sent: string[] = []
-  for (let round = 0; round < 10; round++) {
+  // More rounds would count as flapping.
+  for (let round = 0; round < 5; round++) {
     world.write(instance('web-1', round % 2 ? 'critical' : 'warning'))
     sent.push(...(await world.after(7)))
   }
+  world.write(instance('web-1', 'critical'))
   expect(sent).toEqual(['failure: web-1 warning'])
   expect(await world.messagesAfter(35)).toMatchObject([
     { changes: [{ status: 'critical', previous: 'warning' }] },
@@ -99,7 +95,8 @@ test.each([
   ['maintenance', check({ id: '_node_maintenance', serviceId: '', status: 'critical' })],
 ])('an announced failure ends as %s', async (reason, command) => {
   const world = await withAnnounced({ filter: 'Status == critical' })
-  world.write(command)
+  // Otherwise the service would be gone.
+  world.write(instance('web-2', 'passing', { node: 'n2' }), command)
   expect(await world.after(100)).toEqual([`recovery: web-1 ${reason}`])
 })
 
@@ -142,14 +139,17 @@ test('a receiver that is down for an hour gets a bounded backlog in order, and e
   const world = await withAnnounced({ for: '0s' })
   world.isReceiverDown = true
   for (let round = 0; round < 360; round++) {
-    world.write(instance('db-1', round % 2 ? 'passing' : 'critical'))
+    world.write(instance(`db${round >> 1}-1`, round % 2 ? 'passing' : 'critical'))
     await world.after(10)
   }
   world.write(instance('web-1', 'passing'))
   expect(world.notifier.status()).toMatchObject([{ Queued: limits.queuedMessages }])
   expect(world.codes).toEqual(['notifications-failing', 'notifications-blocked'])
   world.isReceiverDown = false
-  const pairs = Array.from({ length: 100 }, () => ['failure: db-1 critical', 'recovery: db-1 passing'])
+  const pairs = Array.from({ length: 100 }, (_, at) => [
+    `failure: db${at}-1 critical`,
+    `recovery: db${at}-1 passing`,
+  ])
   expect(await world.after(300)).toEqual([...pairs.flat(), 'recovery: web-1 passing'])
   expect(world.codes).toEqual([])
 })
@@ -219,11 +219,9 @@ test('a watch sees what its token may read, and resolves nothing while the token
   ])
 })
 
-test('below format level 4 and without a history, a watch says why it is silent', async () => {
-  const world = new World({}, [instance('web-1', 'critical')])
+test('without a history, a watch says why it is silent', async () => {
+  const world = new World({}, [toFloor, instance('web-1', 'critical')])
   expect(await world.after(40)).toEqual([])
-  expect(world.notifier.conditions()[0]?.message).toContain('when all servers run release 0.4.0')
-  world.write({ type: 'raise-format-level', level: 4 })
   expect(world.notifier.conditions()[0]?.message).toContain('limits.health_history_size')
   world.write(limitTo(50_000))
   expect(await world.after(40)).toEqual(['failure: web-1 critical'])

@@ -12,7 +12,7 @@ import {
 } from '../../../src/features/notifications/records.ts'
 import { aclWorld, type AclWorld } from '../../support/acl-world.ts'
 import { crash, instance } from '../history/world.ts'
-import { atLevel, during, node, watchOf, World } from './world.ts'
+import { during, node, watchOf, World } from './world.ts'
 
 async function alertsIn({ state }: World): Promise<readonly OpenAlert[]> {
   const { announced, queue } = ledgerOf(state)
@@ -22,12 +22,11 @@ async function alertsIn({ state }: World): Promise<readonly OpenAlert[]> {
 const failing = instance('web-1', 'critical', { output: 'timeout' })
 
 test.each([
-  ['a failed check', 6, failing, { Kind: 'service', Name: 'web' }],
-  ['a failed check', 4, failing, { Kind: 'service', Name: 'web' }],
-  ['a crash', 6, crash(), { Kind: 'service', Name: 'web' }],
-  ['a failed node', 6, node('critical'), { Kind: 'node', Name: 'n1' }],
-])('%s at format level %i is listed as it was sent, until it recovers', async (_, level, fault, subject) => {
-  const world = new World({}, atLevel(level))
+  ['a failed check', failing, { Kind: 'service', Name: 'web' }],
+  ['a crash', crash(), { Kind: 'service', Name: 'web' }],
+  ['a failed node', node('critical'), { Kind: 'node', Name: 'n1' }],
+])('%s is listed as it was sent, until it recovers', async (_, fault, subject) => {
+  const world = new World()
   const healthy = [node('passing'), instance('web-1', 'passing')]
   await during(world, ...healthy, 5, fault, 1)
   expect(await alertsIn(world)).toEqual([])

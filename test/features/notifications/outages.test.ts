@@ -8,7 +8,7 @@ import type { CheckData, Command, ServiceData } from '../../../src/state/index.t
 import { changeTable } from '../../../src/state/schema/change-table.ts'
 import { aCheck, aNode, aService } from '../../state/builders.ts'
 import { check, crash, instance, removal } from '../history/world.ts'
-import { atLevel, during, node, times, watchOf, World } from './world.ts'
+import { during, node, times, watchOf, World } from './world.ts'
 
 const up = (id = 'web-1'): Command => instance(id, 'passing')
 const down = (id = 'web-1'): Command => instance(id, 'critical', { output: 'refused' })
@@ -366,15 +366,6 @@ test('a silence stops reminders, except for Alertmanager, and no recovery', asyn
     expect(await during(world, silence(world, { service: 'web' }, 900), 120)).toHaveLength(reminders)
     expect(await during(world, up(), 35)).toContain('recovery: web-1 passing')
   }
-})
-
-test('below level 5 the records have no new field, and their recoveries follow after the upgrade', async () => {
-  const world = new World({}, atLevel(4))
-  world.write(down())
-  expect(JSON.stringify(await world.messagesAfter(40))).not.toContain('facts')
-  expect(await during(world, { type: 'raise-format-level', level: 5 }, 60, up(), 40)).toEqual([
-    'recovery: web-1 passing',
-  ])
 })
 
 test('a token that may not read the last instance learns nothing of its loss', async () => {

@@ -1,4 +1,4 @@
-/** Who gets paged for hosts, zones, losses and planned work, also across an upgrade. */
+/** Who gets paged for hosts, zones, losses and planned work. */
 import { expect, test } from 'vitest'
 import type { RegisterCommand } from '../../../src/state/commands/command.ts'
 import type { Command } from '../../../src/state/index.ts'
@@ -44,39 +44,24 @@ test('a lost zone of 100 hosts pages once, and resolves with its last host', asy
   expect(world.open).toEqual([])
 })
 
-test.each([5, 6, 7])(
-  'at level %i, a host that fails again pages although a job has kept its alert open',
-  async (level) => {
-    const world = new PagedWorld(quick, level)
-    await world.pagesDuring(
-      up('shop-1'),
-      up('job-1'),
-      node('critical'),
-      20,
-      down('job-1'),
-      node('passing'),
-      30,
-    )
-    expect(await world.pagesDuring(node('critical'), 20)).toHaveLength(1)
-  },
-)
+test('a host that fails again pages although a job has kept its alert open', async () => {
+  const world = new PagedWorld(quick)
+  await world.pagesDuring(up('shop-1'), up('job-1'), node('critical'), 20, down('job-1'), node('passing'), 30)
+  expect(await world.pagesDuring(node('critical'), 20)).toHaveLength(1)
+})
 
-test.each(['an upgrade', 'an election', 'a restore'])(
+test.each(['an election', 'a restore'])(
   '%s during an outage repeats no page, and hides no later one',
   async (event) => {
-    const world = new PagedWorld(quick, event === 'an upgrade' ? 5 : 7)
+    const world = new PagedWorld(quick)
     world.write(up('web-1'), up('web-2'))
     const backup = [...world.state.snapshot()]
     expect(await world.pagesDuring(down('web-1'), 20, down('web-2'), 20)).toHaveLength(2)
-    if (event === 'an upgrade') world.write({ type: 'raise-format-level', level: 6 })
-    else if (event === 'an election') world.elect()
+    if (event === 'an election') world.elect()
     else world.restore(backup)
     expect(await world.pagesDuring(3, down('web-1'), down('web-2'), 30, up('web-2'), 20)).toEqual([])
     expect(await world.pagesDuring(down('web-2'), 20, up('web-1'), up('web-2'), 30)).toHaveLength(1)
     expect(world.open).toEqual([])
-    // Release 0.6.0 may have used this key for the second page.
-    if (event === 'an upgrade')
-      expect(world.attempts.map(({ alert }) => alert)).toContainEqual(['service web', 'outage'])
   },
 )
 
@@ -147,9 +132,9 @@ test('a gradual scale-in pages nobody, although each instance fails before it le
   ).toEqual([])
 })
 
-test.each([5, 6, 7])('at level %i, an outage that is down and gone in turn pages once', async (level) => {
+test('an outage that is down and gone in turn pages once', async () => {
   const rounds = times(6, (at) => [down(`web-${at}`), 15, leave(`web-${at}`), 15])
-  expect(await new PagedWorld(quick, level).pagesDuring(...rounds)).toHaveLength(1)
+  expect(await new PagedWorld(quick).pagesDuring(...rounds)).toHaveLength(1)
 })
 
 test.each([

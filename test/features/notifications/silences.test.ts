@@ -1,7 +1,6 @@
 /** The endpoints of silences, and their end. */
 import { setImmediate } from 'node:timers/promises'
 import { expect, onTestFinished, test } from 'vitest'
-import { gates } from '../../../src/base/format-level.ts'
 import { warningsHeader, warningsIn } from '../../../src/base/warnings-header.ts'
 import { expireSilences } from '../../../src/features/notifications/silences/expiry.ts'
 import { aclWorld, type AclWorld } from '../../support/acl-world.ts'
@@ -73,7 +72,6 @@ test("a peer's silence takes the rights for peerings, not those for a service of
     'team',
     'service_prefix "" { policy = "write" } node_prefix "" { policy = "write" } acl = "read"',
   )
-  world.registry.apply({ type: 'raise-format-level', level: gates.peerSilences })
   const peering = await tokenWith(world, 'peering', 'peering = "write"')
   expect([(await ask(put, east, team)).status, (await ask(put, east, peering)).status]).toEqual([403, 200])
   expect((await ask(list, '', team)).json).toEqual([])
@@ -82,12 +80,6 @@ test("a peer's silence takes the rights for peerings, not those for a service of
   ])
   expect((await ask('DELETE /v1/health/silence?service=east', '', team)).json).toBe(false)
   expect((await ask('DELETE /v1/health/silence?peering=east', '', peering)).json).toBe(true)
-})
-
-test("a peer's silence needs format level 10", async () => {
-  const { ask, registry } = aclWorld()
-  registry.apply({ type: 'raise-format-level', level: gates.peerSilences - 1 })
-  expect((await ask(put, east)).text).toContain('needs format level 10')
 })
 
 test.each([0, 8])(

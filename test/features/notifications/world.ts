@@ -1,7 +1,7 @@
 /** A leader with a real state, a receiver in memory, and a clock that the test advances. */
 import { setImmediate } from 'node:timers/promises'
 import { onTestFinished } from 'vitest'
-import { newestLevel } from '../../../src/base/format-level.ts'
+import { floorLevel, newestLevel } from '../../../src/base/format-level.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { silentMetrics } from '../../../src/base/metrics.ts'
 import { historyTimelines } from '../../../src/features/history/tables.ts'
@@ -19,6 +19,7 @@ import { newStore } from '../../support/new-store.ts'
 import { repeatOn } from '../../support/task-loop.ts'
 import { check, limitTo } from '../history/world.ts'
 
+export const toFloor: Command = { type: 'raise-format-level', level: floorLevel }
 export const atLevel = (level: number): Command[] => [{ type: 'raise-format-level', level }, limitTo(50_000)]
 
 /** Validating a template takes longer than a short life. */

@@ -76,7 +76,6 @@ test('urgent writes and operators each have a reserve, and a count near its limi
 
 test.each(['leaves first', 'is renamed in place'])('a drain follows a host that %s', async (how) => {
   const world = aclWorld()
-  world.registry.apply({ type: 'raise-format-level', level: 5 })
   const id = '11111111-1111-4111-8111-111111111111'
   register(world, 'c9', { id: 'web-1', name: 'web' }, id)
   await world.ask(put, [

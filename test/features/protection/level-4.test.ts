@@ -1,7 +1,9 @@
-/** The rules of release 0.4.0, and the step from them to those of format level 5. */
+/** The rules of release 0.4.0, and the step from them to those of today. */
 import { createHash } from 'node:crypto'
 import { expect, test } from 'vitest'
+import { floorLevel } from '../../../src/base/format-level.ts'
 import { seededRandom } from '../../../src/base/random.ts'
+import { protections } from '../../../src/features/protection/records.ts'
 import type { Command } from '../../../src/state/index.ts'
 import { aCheck, aNode, aService } from '../../state/builders.ts'
 import { registryWorld } from '../../support/api-world.ts'
@@ -47,29 +49,45 @@ test('a log of level 4 gives the states that it gave in release 0.4.0', () => {
   expect(digest.digest('hex')).toBe('b05a40c38db9d86dff81df58bfed6f700b94c0ecbaefa87f990d152721db0b62')
 })
 
-async function atLevel4(nodes: string): Promise<World> {
-  return new World(registryWorld(), 4).begin(nodes)
+/** The data that a leader of 0.4.0 has left. No leader runs until the level has risen. */
+function atLevel4(nodes: string, threshold = 0.5): World {
+  const world = new World(registryWorld({ level: 4 }))
+  world.depose()
+  world.meta = { 'protect-threshold': String(threshold) }
+  world.set(nodes, 'passing')
+  const policy = { threshold, windowMs: minute, durationMs: 15 * minute }
+  world.server.registry.apply({ type: 'set-protection', service: 'web', policy })
+  return world
+}
+
+function startProtection({ server: { registry } }: World): void {
+  const step = { kind: 'start', nowMs: registry.nowMs() } as const
+  registry.apply({ type: 'advance-protection', service: 'web', step })
 }
 
 async function raise(world: World): Promise<void> {
-  world.server.registry.apply({ type: 'raise-format-level', level: 5 })
+  const { registry } = world.server
+  registry.apply({ type: 'raise-format-level', level: floorLevel })
+  world.elect()
   await world.pass()
+  expect(registry.state.table(protections).rows().get('web')?.tally).toBeDefined()
 }
 
-test('at level 4, the leader still ends a protection and forgets the failed instances', async () => {
-  const world = await atLevel4('abcd')
+test('a protection whose instances have recovered ends, and its failed instances are forgotten', async () => {
+  const world = atLevel4('abcd')
   world.set('abcd', 'critical')
-  await world.pass()
+  startProtection(world)
   world.set('ab', 'passing')
-  await world.pass()
-  expect(world.logged.at(-1)?.sentence).toContain('enough instances pass')
+  await raise(world)
+  expect(await world.passing()).toBe('ab')
   world.set('ab', 'critical')
   expect(await world.passing()).toBe('ab')
 })
 
 test('a protection carries on when the level rises, with its time limit and the new rules', async () => {
-  const world = await atLevel4('abcd')
+  const world = atLevel4('abcd')
   world.set('abcd', 'critical')
+  startProtection(world)
   await world.pass(10 * minute)
   await raise(world)
   expect(await world.passing()).toBe('abcd')
@@ -80,7 +98,7 @@ test('a protection carries on when the level rises, with its time limit and the 
 })
 
 test('one that a warning has started lets the dead instance go, and keeps the one that warns', async () => {
-  const world = await atLevel4('abc')
+  const world = atLevel4('abc')
   world.set('a', 'critical')
   world.set('b', 'warning')
   expect(await world.passing()).toBe('abc')
@@ -89,9 +107,7 @@ test('one that a warning has started lets the dead instance go, and keeps the on
 })
 
 test('instances from before the rise are not new, and replace none', async () => {
-  const world = new World(registryWorld(), 4)
-  world.meta = { 'protect-threshold': '1' }
-  await world.begin('abc')
+  const world = atLevel4('abc', 1)
   await raise(world)
   world.set('a', 'critical')
   expect(await world.passing()).toBe('abc')

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { seededRandom } from '../../../src/base/random.ts'
 import { protections, recentInstances } from '../../../src/features/protection/records.ts'
-import { ask, registryWorld } from '../../support/api-world.ts'
+import { ask } from '../../support/api-world.ts'
 import { newStore } from '../../support/new-store.ts'
 import { World } from './world.ts'
 
@@ -269,30 +269,13 @@ test('the threshold 0 ends it, and no record stays', async () => {
   expect([state.table(protections).rows().size, state.table(recentInstances).rows().size]).toEqual([0, 0])
 })
 
-test('nothing is written for other services, or below format level 4', async () => {
-  const world = new World(registryWorld(), 3)
+test('nothing is written for other services', async () => {
+  const world = await new World().begin('ab')
   const { registry } = world.server
   const before = registry.index
-  await world.begin('ab')
-  expect(registry.index).toBe(before + 2)
-  expect(world.logged).toMatchObject([{ problem: expect.stringContaining('upgrade') }])
-  registry.apply({ type: 'raise-format-level', level: 4 })
   world.set('c', 'passing', { name: 'other', meta: undefined })
   await world.pass()
-  expect(registry.index).toBe(before + 5)
-  world.set('ab', 'critical')
-  expect(await world.passing()).toBe('ab')
-})
-
-test.each([3, 4])('a cluster of format level %d restores a backup without the protection', async (level) => {
-  const world = await new World().begin('ab')
-  const old = newStore()
-  old.apply(2, { type: 'raise-format-level', level })
-  const [adoption, restoring] = [old.adoption(2), old.restore('log')]
-  for (const chunk of world.server.registry.state.snapshot())
-    for (const adopted of adoption.add(chunk)) restoring.add(adopted)
-  restoring.finish(3)
-  expect([old.sizes().instances, adoption.losses]).toMatchObject([2, { 'records of protection': 3 }])
+  expect(registry.index).toBe(before + 1)
 })
 
 test('after any changes, the counts are right, a restore shows the same, and streams miss nothing', async () => {

@@ -22,10 +22,9 @@ export class World {
   meta: Labels | undefined = { 'protect-threshold': '0.5' }
   #stop: (() => void) | undefined
 
-  constructor(server = registryWorld(), level = 5) {
+  constructor(server = registryWorld()) {
     this.server = server
     server.registry.nowMs = () => 1_700_000_000_000 + server.clock.nowMs()
-    server.registry.apply({ type: 'raise-format-level', level })
     this.elect()
   }
 

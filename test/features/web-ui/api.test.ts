@@ -12,7 +12,6 @@ const rules = {
 function world(isListingRestricted = false) {
   const { api, registry } = registryWorld({}, tokens(rules, { isListingRestricted }).access)
   registry.apply({ type: 'limit-key-versions', limits: { perKey: 3, bytes: 1_000_000 } })
-  registry.apply({ type: 'raise-format-level', level: 4 })
   const put = (key: string, text: string) =>
     registry.apply(
       { type: 'kv-set', key, value: Buffer.from(text), flags: 0, cas: undefined },
