@@ -62,15 +62,10 @@ test('an empty view says why it is empty', async () => {
   await page.route('**/v1/operator/notifications*', (route) => route.fulfill({ json: [] }))
   await open()
   await page.getByText('Add a watch like this').waitFor()
-  for (const [status, text] of [
-    [404, 'These servers cannot list alerts'],
-    [500, 'could not be read: busy'],
-  ] as const) {
-    await page.route('**/v1/internal/ui/alerts*', (route) => route.fulfill({ status, body: 'busy' }))
-    await open()
-    await page.getByText(text).waitFor()
-    expect(await page.getByText('No alerts are open').count()).toBe(0)
-  }
+  await page.route('**/v1/internal/ui/alerts*', (route) => route.fulfill({ status: 500, body: 'busy' }))
+  await open()
+  await page.getByText('could not be read: busy').waitFor()
+  expect(await page.getByText('No alerts are open').count()).toBe(0)
 })
 
 test('an alert is delivered, silenced with the keyboard, and leaves when its service recovers', async () => {

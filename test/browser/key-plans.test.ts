@@ -308,15 +308,9 @@ test('with a token for half of a folder, each view says so, and no hidden key is
   await button('Delete 1 key').waitFor()
 })
 
-test('a forgotten change and servers without the route are told apart', async () => {
+test('a forgotten change is reported as such', async () => {
   await open('kv/?view=changes&change=1')
   await sees('The servers have no change 1')
-  const headers = { 'X-Proconsul-Error': 'api.not-found' }
-  await page.route('**/v1/kv-changes/**', (route) => route.fulfill({ status: 404, headers }))
-  await page.reload()
-  await sees('needs Proconsul 0.8.0')
-  await page.getByRole('link', { name: 'Changes' }).click()
-  await page.locator('.warning', { hasText: 'needs Proconsul 0.8.0' }).waitFor()
 })
 
 test('10,000 keys are compared and searched, and only the first are drawn', async () => {

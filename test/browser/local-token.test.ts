@@ -1,4 +1,4 @@
-/** A local token is anonymous in another datacenter, where older servers do not say that they hide keys. */
+/** A local token is anonymous in another datacenter, so the servers there hide keys from it. */
 import type { Page } from 'playwright-core'
 import { expect, test } from 'vitest'
 import { AgentProcess } from '../support/agent-process.ts'
@@ -41,11 +41,8 @@ pageForEachTest(
   (opened) => (page = opened),
 )
 
-async function openWithoutMarks(token: string, view: string): Promise<void> {
-  await page.addInitScript(`
-    sessionStorage.setItem('proconsul-token', '${token}')
-    const { has } = Headers.prototype
-    Headers.prototype.has = function (name) { return !name.includes('Filtered') && has.call(this, name) }`)
+async function open(token: string, view: string): Promise<void> {
+  await page.addInitScript(`sessionStorage.setItem('proconsul-token', '${token}')`)
   await page.goto(`http://${here.host}:8500/ui/${view}`)
 }
 
@@ -53,14 +50,14 @@ test.each([
   ['local', local, 'Copy 1 to app/ (dc1)', 2],
   ['global', management, 'Copy 2, delete 1', 0],
 ])('a copy with a %s token deletes only what the source is known to lack', async (_, token, name, hidden) => {
-  await openWithoutMarks(token, 'kv/app/?view=compare&from=app&from-dc=dc2')
+  await open(token, 'kv/app/?view=compare&from=app&from-dc=dc2')
   await page.getByRole('button', { name: 'Select all' }).click()
   expect(await page.locator('.selection button').last().textContent()).toBe(name)
   expect(await page.getByText('not visible in app/ (dc2)').count()).toBe(hidden)
 })
 
 test('a hidden folder is not called empty, nor a hidden datacenter healthy', async () => {
-  await openWithoutMarks(local, 'kv/app/db/?dc=dc2')
+  await open(local, 'kv/app/db/?dc=dc2')
   await page.getByText('may not have permission').waitFor()
   await page.getByRole('link', { name: 'Overview' }).click()
   await page.getByRole('heading', { name: 'You cannot see this cluster' }).waitFor()

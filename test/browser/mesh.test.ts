@@ -239,7 +239,7 @@ test('what the token cannot read is unknown, and a refusal is shown', async () =
   await shows(`${part('Inbound calls')} p`, [/^Unknown: .*Permission denied/])
   await shows('.mesh .verdict', ['Unknown', 'Unknown', 'Unknown', 'Unknown'])
   await shows('.call .why', [/routing is unknown/, /routing is unknown/, /routing is unknown/])
-  // As Consul answers: without the default.
+  // As behind a proxy that drops the header with the default.
   await page.route('**/match?*', (route) => route.fulfill({ json: { '*': [] } }))
   await open('intentions', await tokenWith('nothing', nodes))
   await page.getByText('The default for other calls is unknown.').waitFor()

@@ -189,7 +189,15 @@ test('the service list counts, filters and sorts a service with an old health as
 })
 
 test('a stalled replication is not presented as a disk problem', async () => {
-  const json = [{ Node: 'other', Code: 'replication-stalled', Message: 'the token was deleted' }]
+  const json = [
+    {
+      Node: 'other',
+      Nodes: ['other'],
+      Count: 1,
+      Code: 'replication-stalled',
+      Message: 'the token was deleted',
+    },
+  ]
   await page.route('**/v1/internal/conditions*', (route) => route.fulfill({ json }))
   await open()
   await page.getByRole('alert').getByText('An agent reports a problem').waitFor()
@@ -202,7 +210,15 @@ test('all is not well while the conditions cannot be read', async () => {
 })
 
 test('a condition does not replace the headline about services, and has a title in the language of the page', async () => {
-  const json = [{ Node: 'other', Code: 'notifications-blocked', Message: 'its token may read no node' }]
+  const json = [
+    {
+      Node: 'other',
+      Nodes: ['other'],
+      Count: 1,
+      Code: 'notifications-blocked',
+      Message: 'its token may read no node',
+    },
+  ]
   await page.route('**/v1/internal/conditions*', (route) => route.fulfill({ json }))
   await open()
   await heading('Notifications need attention').waitFor()

@@ -57,9 +57,9 @@ test('a failing sidecar marks only its own instance, and none in maintenance', (
 })
 
 test.each([
-  ['these servers', 'passing', 'passing', { Passing: 1, Maintenance: 1 }, 'passing instances'],
-  ['these servers', 'critical', 'down', { Critical: 1, Maintenance: 1 }, 'down sidecars'],
-  ['servers of 0.6.0', 'passing', 'degraded', { Passing: 1, Critical: 1 }, 'passing instances'],
+  ['a history', 'passing', 'passing', { Passing: 1, Maintenance: 1 }, 'passing instances'],
+  ['a history', 'critical', 'down', { Critical: 1, Maintenance: 1 }, 'down sidecars'],
+  ['counts that ignore maintenance', 'passing', 'degraded', { Passing: 1, Critical: 1 }, 'passing instances'],
 ])('with %s, maintenance excuses one sidecar while the other is %s', (_, other, state, counts, expected) => {
   const listed = listedService({
     name: 'web',

@@ -38,6 +38,7 @@ function verdict(facts: object, conditions: Rows = []): string {
   return [kind, state, count].filter(Boolean).join(' ')
 }
 
+const ofServer = { Node: 's', Nodes: ['s'], Count: 1 }
 const ofClients = {
   Node: 'a',
   Code: 'files-full',
@@ -70,10 +71,10 @@ test.each([
   [[ofClients], 'agents-in-trouble warning 140'],
   [[{ ...ofClients, Severity: 'notice' }], 'all-is-well passing'],
   [[ofClients, outdated('s', ['a'])], 'health-outdated warning'],
-  [[{ Node: 's', Code: 'disk-low', Message: 'low', Severity: 'action' }], 'servers-in-trouble warning 1'],
-  [[{ Node: 's', Code: 'notifications-failing', Message: '500' }], 'notifications warning'],
+  [[{ ...ofServer, Code: 'disk-low', Message: 'low', Severity: 'action' }], 'servers-in-trouble warning 1'],
+  [[{ ...ofServer, Code: 'notifications-failing', Message: '500' }], 'notifications warning'],
   [[{ Node: 's', Code: 'peering-down', Message: 'down', Peer: 'east' }], 'peerings warning'],
-  [[{ Node: 's', Code: 'peering-port-closed', Message: 'busy' }], 'servers-in-trouble warning 1'],
+  [[{ ...ofServer, Code: 'peering-port-closed', Message: 'busy' }], 'servers-in-trouble warning 1'],
 ])('a condition that needs action replaces "All is well": %j', (rows, expected) =>
   expect(verdict({}, rows)).toBe(expected),
 )
@@ -104,7 +105,7 @@ test('the condition of a peering concerns its peers, and not the leader that rep
 })
 
 test('servers and clients with one code are one group, and a node gets only its own message', () => {
-  const groups = groupConditions([ofClients, { Node: 's', Code: 'files-full', Message: 'also full' }])
+  const groups = groupConditions([ofClients, { ...ofServer, Code: 'files-full', Message: 'also full' }])
   expect(groups).toMatchObject([{ count: 141, nodes: ['a', 'b', 's'] }])
   expect(concerning(groups, ['B'])).toMatchObject([{ count: 1, nodes: ['b'], messages: [] }])
   expect(concerning(groups, ['c'])).toEqual([])
@@ -117,8 +118,8 @@ test('an old health concerns the nodes that any server names, and not those serv
 })
 
 test('an incomplete answer ends the conditions of servers, but none of client agents', () => {
-  const ofServer = { Node: 's', Code: 'disk-full', Role: 'server' }
+  const diskFull = { ...ofServer, Code: 'disk-full', Role: 'server' }
   const newer = { ...ofClients, Count: 1 }
-  expect(withEarlierOfClients([], [ofServer, ofClients])).toEqual([ofClients])
+  expect(withEarlierOfClients([], [diskFull, ofClients])).toEqual([ofClients])
   expect(withEarlierOfClients([newer], [ofClients])).toEqual([newer])
 })

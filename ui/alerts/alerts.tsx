@@ -72,7 +72,7 @@ function AlertList({ alerts, actions }: { alerts: Live<OpenAlerts>; actions: Act
         <LoginLink class="button" />
       </div>
     )
-  if (!alerts.value) return alerts.status === 'ok' && <p class="empty">{say('alertsUnsupported')}</p>
+  if (!alerts.value) return null
   const { Total: total, Alerts: shown } = alerts.value
   if (total === 0)
     return (

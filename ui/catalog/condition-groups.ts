@@ -75,9 +75,8 @@ function groupOf(code: string, rows: readonly Condition[]): ConditionGroup {
     const messages = rows.map(({ Message }) => ({ node: undefined, text: Message }))
     return { code, severity, nodes: [], count: 0, servers: [], peers, messages }
   }
-  // Older servers send a row for each node.
-  const nodes = [...new Set(rows.flatMap(({ Node, Nodes }) => Nodes ?? [Node]))]
-  const unnamed = rows.reduce((sum, { Nodes, Count }) => sum + (Count ?? 1) - (Nodes?.length ?? 1), 0)
+  const nodes = [...new Set(rows.flatMap(({ Nodes }) => Nodes))]
+  const unnamed = rows.reduce((sum, { Nodes, Count }) => sum + Count - Nodes.length, 0)
   const servers = rows.filter(({ Role }) => Role !== 'client').map(({ Node }) => Node)
   const messages = rows.map(({ Node, Message }) => ({ node: Node, text: Message }))
   return { code, severity, nodes, count: nodes.length + unnamed, servers, messages }

@@ -1,5 +1,5 @@
 /** Services as shown in lists, with their state and proxies. Includes services that are gone. */
-import { countChecks, tally, worst } from '../parts/counts.ts'
+import { countChecks, tally } from '../parts/counts.ts'
 import { isFailure, isMaintenance, rankOf, stateOfCounts } from '../parts/vocabulary.ts'
 import type { Check, Instance, ServiceSummary, Timeline } from '../api.d.ts'
 import type { State } from '../parts/vocabulary.ts'
@@ -129,17 +129,7 @@ function instancesOf(
       passing: Passing,
     }
   }
-  const { Name, Nodes, InstanceCount, InstanceHealth } = service
-  const all = InstanceHealth ?? {
-    passing: 0,
-    warning: 0,
-    critical: 0,
-    [worst({
-      passing: service.ChecksPassing,
-      warning: service.ChecksWarning,
-      critical: service.ChecksCritical,
-    })]: InstanceCount,
-  }
+  const { Name, Nodes, InstanceHealth: all = { passing: 0, warning: 0, critical: 0 } } = service
   const own = paused.filter((check) =>
     check.ServiceID ? check.ServiceName === Name : Nodes?.includes(check.Node),
   )
@@ -147,7 +137,7 @@ function instancesOf(
   return { ...all, critical: all.critical - maintenance, starting: 0, maintenance }
 }
 
-/** Servers before 0.7.0 record a sidecar as failing while its instance is in maintenance. Counts without a history do the same. */
+/** Without a history, a sidecar counts as failing while its instance is in maintenance. */
 function failsForMaintenance(proxy: Rated, service: Rated, failing: readonly Check[]): boolean {
   if (proxy.instances.maintenance >= service.instances.maintenance) return false
   const paused = failing.filter((check) => isMaintenance(check) && check.ServiceName === service.Name)

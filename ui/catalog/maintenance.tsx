@@ -1,7 +1,7 @@
 /** Maintenance mode, and the removal of dead nodes and instances. */
 import type { ComponentChildren } from 'preact'
 import type { Check, CatalogOverride } from '../api.d.ts'
-import { Outage, sendIn } from '../data/client.ts'
+import { sendIn } from '../data/client.ts'
 import { request } from '../data/request.ts'
 import { shownScope, type Scope } from '../data/scope.ts'
 import { isListener } from '../namespaces/port.ts'
@@ -55,12 +55,9 @@ export function MaintenanceButtons({
 const isOwn = async ({ Node, ServiceID }: Target): Promise<boolean> =>
   !(isListener.value && !ServiceID) && !otherDatacenter() && (await selfWhenKnown())?.Config.NodeName === Node
 
-/** Toggles the agent's own maintenance mode. */
-async function switchAtAgent(
-  scope: Scope,
-  { ServiceID: id }: Target,
-  query: { enable: boolean; reason?: string },
-): Promise<void> {
+/** Ends the agent's own maintenance mode. */
+async function endAtAgent(scope: Scope, { ServiceID: id }: Target): Promise<void> {
+  const query = { enable: false }
   await sendIn(
     scope,
     id
@@ -70,7 +67,6 @@ async function switchAtAgent(
 }
 
 function start(target: Target): Action {
-  const scope = shownScope()
   const { Node, ServiceID } = target
   return {
     title: say('startMaintenance'),
@@ -83,15 +79,7 @@ function start(target: Target): Action {
     coversAllNamespaces: !ServiceID && isInDefault(),
     async run(valueOf) {
       const [reason, TTL] = [valueOf('reason'), valueOf('ttl')]
-      // Older servers do not support overrides. The maintenance mode of an agent cannot expire, and would
-      // drain its host in all namespaces.
-      const hasFallback = TTL === '0s' && isInDefault()
-      try {
-        await setOverrides([{ Node, ServiceID, Maintenance: reason || say('noMaintenanceReason'), TTL }])
-      } catch (error) {
-        if (error instanceof Outage || !hasFallback || !(await isOwn(target))) throw error
-        await switchAtAgent(scope, target, { enable: true, reason })
-      }
+      await setOverrides([{ Node, ServiceID, Maintenance: reason || say('noMaintenanceReason'), TTL }])
     },
   }
 }
@@ -126,8 +114,8 @@ function end(target: Target, { isHere, isOverride }: { isHere: boolean; isOverri
     isHarmless: true,
     async run() {
       if (isOverride) return removeOverride(target, 'Maintenance')
-      await switchAtAgent(scope, target, { enable: false })
-      // The list may lack an override that was just set. Older servers reject this request.
+      await endAtAgent(scope, target)
+      // The list may lack an override that was just set.
       return removeOverride(target, 'Maintenance', scope).catch(() => {})
     },
   }

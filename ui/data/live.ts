@@ -104,7 +104,7 @@ export function useLive<T>(request: ApiRequest<T> | undefined | false, options?:
 }
 
 /**
- * Data that older servers lack, or that the user may not see. The view then omits it silently.
+ * Data that the cluster may not keep, or that the user may not see. The view then omits it silently.
  * @param intervalMs polls instead of keeping a connection
  */
 export function useOptional<T>(request: ApiRequest<T> | undefined | false, intervalMs?: number): Live<T> {

@@ -7,7 +7,6 @@ import { request } from './request.ts'
 
 const intervalMs = 2_000
 
-/** Has no value with servers before 0.9.0. */
 export const useNamespaces = (datacenter?: string): Live<Namespace[]> =>
   useLive(request('GET /v1/namespaces', { query: { dc: datacenter } }), {
     isOptional: true,

@@ -60,9 +60,9 @@ export function ClusterGraph(): ComponentChildren {
           <Stage calls={calls} options={options} scene={scene} />
         </>
       ) : (
-        graph.isLoaded && (
+        graph.value && (
           <div class="empty">
-            <p>{say(graph.value ? 'noCalls' : 'graphUnsupported')}</p>
+            <p>{say('noCalls')}</p>
           </div>
         )
       )}

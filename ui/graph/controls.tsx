@@ -29,7 +29,7 @@ export function vertexIn(name: 'service' | 'focus', calls: Calls): Vertex | unde
 export function groupingOf(calls: Calls): string {
   if (parameter('by') || !isLarge(calls)) return parameter('by')
   const usual = defaultGrouping(calls)
-  // Links from 0.6.0 name a group by its prefix.
+  // A link may name a group by its prefix, if the services had no such metadata then.
   const hasOpenGroup = (by: string) => groupsOf(calls, by).some(({ key }) => key === parameter('group'))
   return parameter('group') ? ([usual, byName].find(hasOpenGroup) ?? usual) : usual
 }

@@ -20,7 +20,7 @@ export interface Feed {
   readonly sources: readonly Live<unknown>[]
   /** All requests have succeeded or been rejected. */
   readonly isLoaded: boolean
-  /** False with servers of release 0.3.0, and if the history is turned off. */
+  /** False if the history is turned off. */
   readonly hasHealth: boolean
 }
 

@@ -123,8 +123,7 @@ async function find({ folder, ...scope }: Place, index: number, signal: AbortSig
     ).catch((error: Error) => (error instanceof Denied ? undefined : Promise.reject(error)))
   const [here, root] = await Promise.all([read(folder, { change: index }), read('', { limit: 1 })])
   if (!here) throw new Denied(say('changesDenied'))
-  if (!here.rows) throw new Error(say('changesUnsupported'))
-  let [change] = here.rows
+  let [change] = here.rows ?? []
   if (!change) throw new Error(say('changeNotKept', { index: String(index) }))
   for (let above = folder; above !== '' && reachesOutside(change);) {
     above = folderOf(above.slice(0, -1))

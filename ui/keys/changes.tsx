@@ -36,7 +36,6 @@ function ChangeList({ folder }: { folder: string }): ComponentChildren {
   const changes = useSteadyRows((known.current = value ?? known.current))
   if (status === 'denied') return <HiddenKeys>{say('changesDenied')}</HiddenKeys>
   if (status === 'failed') return <Unfinished error={new Error(say('keysNotRead', { reason: error }))} />
-  if (status === 'ok' && !value) return <p class="notice warning of-keys">{say('changesUnsupported')}</p>
   if (changes.length === 0)
     return <p class="empty">{say(value?.length === 0 ? 'noChangesKept' : 'loading')}</p>
   const isCut = !value || value.length === limit

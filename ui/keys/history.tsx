@@ -18,8 +18,7 @@ type Version = WithExactFlags<KeyVersion>
 /** Newest first, beginning with the current value or the deletion of the key. */
 export function useVersions(key: string): readonly Version[] {
   const { value = [] } = useLive(request('GET /v1/kv/{key}', { path: { key }, query: { history: true } }))
-  // Older servers ignore the `history` parameter and return the key itself.
-  return value.filter(({ Deleted }) => Deleted !== undefined)
+  return value
 }
 
 interface HistoryProps {

@@ -1,7 +1,6 @@
 /** The reads and writes behind key plans. Each names its scope, because the user may switch to another meanwhile. */
 import type { Send } from '../../src/key-plan/apply.ts'
 import { storedKeyOf, type KeyJson, type Steps, type StoredKey } from '../../src/key-plan/content.ts'
-import { mayHideSilently } from '../../src/key-plan/hidden.ts'
 import { searchBytesMax } from '../../src/key-plan/search.ts'
 import { codeOf, fetchApi, isFiltered, isForeign, parseBody, reasonOf } from '../data/client.ts'
 import { request, withQuery, type ApiRequest } from '../data/request.ts'
@@ -77,21 +76,12 @@ export async function readFolder(
   const [found] = await Promise.all([readRows(scope, list, signal), selfWhenKnown()])
   return {
     keys: await inSlices(decoded(found.rows ?? []), signal),
-    isPartial: found.isFiltered || (await mayHideKeys({ folder, ...scope })),
+    isPartial: found.isFiltered || mayHideKeys(),
   }
 }
 
-/** Whether a listing that is not marked as filtered may still lack keys. In doubt it may, so that no copy deletes them. */
-async function mayHideKeys({ folder, datacenter, namespace }: Place): Promise<boolean> {
-  // Without ACLs, the question would get a 401, which makes browsers forget a proxy's password.
-  if (hasAccessControl() === false) return false
-  if (secret() === '' || !hasAccessControl()) return true
-  return mayHideSilently(
-    folder,
-    { datacenter, token: secret() },
-    senderTo({ datacenter: '', namespace }),
-  ).catch(() => true)
-}
+/** Without a token, a listing is never marked as filtered. In doubt it lacks keys, so that no copy deletes them. */
+const mayHideKeys = (): boolean => secret() === '' && hasAccessControl() !== false
 
 /** Those that exist. */
 export async function readKeys(scope: Scope, names: readonly string[]): Promise<StoredKey[]> {

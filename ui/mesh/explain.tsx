@@ -125,7 +125,7 @@ async function fetchExplanation(
   try {
     const response = await fetchApi(request('GET /v1/agent/connect/explain', { query }), { signal: until })
     if (response.ok) return await response.json()
-    return response.status === 404 ? say('explainUnsupported') : reasonOf(response, await response.text())
+    return reasonOf(response, await response.text())
   } catch {
     return say('noResponse')
   }

@@ -15,7 +15,7 @@ interface Matches {
   readonly source: Live<unknown>
   /** Undefined while they are unknown. */
   readonly intentions: readonly Intention[] | undefined
-  /** Older servers do not report the default policy. */
+  /** Unknown without a response. */
   readonly policy: Verdict
 }
 

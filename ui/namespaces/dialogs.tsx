@@ -23,7 +23,7 @@ async function warningsOf(write: ApiRequest<Namespace>): Promise<readonly string
 
 const bytesOf = (typed: string): number => Math.round(Number(typed) * MiB)
 
-/** An untouched box sends nothing: it would undo a colleague's change, and servers of 0.9.0 refuse the field. */
+/** An untouched box sends nothing, because it would undo a colleague's change. */
 function changeOfMark(ticked: string, wasMarked = false): { Production?: boolean } {
   const isMarked = ticked !== ''
   return isMarked === wasMarked ? {} : { Production: isMarked }

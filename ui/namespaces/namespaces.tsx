@@ -94,9 +94,7 @@ export function NamespacesView(): ComponentChildren {
           )}
         />
       )}
-      {all.isLoaded && !hasNamespaces(all) && (
-        <p class="empty">{say(all.value ? 'namespaceMeans' : 'namespacesUnsupported')}</p>
-      )}
+      {all.value && !hasNamespaces(all) && <p class="empty">{say('namespaceMeans')}</p>}
     </>
   )
 }

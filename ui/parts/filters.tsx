@@ -13,7 +13,7 @@ const defaultStates = {
 /** Whose states the rows have. */
 export type RowKind = keyof typeof defaultStates
 
-/** Links from Consul and from earlier releases filter services by check status. */
+/** Links from Consul filter services by check status. */
 const ofStatus = new Map([
   ['critical', ['gone', 'down', 'flapping', 'degraded']],
   ['warning', ['degraded', 'warning']],

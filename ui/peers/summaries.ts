@@ -7,7 +7,6 @@ import { sharedNamesOf, type Imported } from './imports.ts'
 
 const none: readonly PeerSummary[] = []
 
-/** Has no value with servers before 0.10.0. */
 export const usePeerSummaries = (query: QueryOf<'GET /v1/internal/ui/peers'> = {}): Live<PeerSummary[]> =>
   useOptional(request('GET /v1/internal/ui/peers', { query }), 3_000)
 

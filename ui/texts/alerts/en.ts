@@ -14,7 +14,6 @@ export const texts = {
   noAlertsVisible: 'No alerts are open for the services and nodes that you may read.',
   alertsFiltered: 'Alerts about services and nodes that you may not read are hidden.',
   alertsDenied: 'To see alerts, you need a token with operator:read.',
-  alertsUnsupported: 'These servers cannot list alerts. Upgrade them to Proconsul 0.7.0 or newer.',
   alertsUnreadable: 'The current alerts could not be read: {reason}',
   alertsTruncated: 'The list and its search cover the first {count} of {total} alerts.',
   addWatch: 'Add a watch like this to the configuration of every server, and reload them:',

@@ -17,7 +17,6 @@ export const texts: Translation<typeof english> = {
   noAlertsVisible: '你有权查看的服务和节点没有未恢复的告警。',
   alertsFiltered: '你无权查看的服务和节点的告警已隐藏。',
   alertsDenied: '查看告警需要具有 operator:read 权限的令牌。',
-  alertsUnsupported: '当前 Server 节点不支持列出告警，请升级到 Proconsul 0.7.0 或更高版本。',
   alertsUnreadable: '无法读取当前的告警：{reason}',
   alertsTruncated: '共 {total} 条告警，列表和搜索仅包含前 {count} 条。',
   addWatch: '请在每个 Server 节点的配置中添加如下 watch，然后重新加载配置：',

@@ -98,7 +98,7 @@ export const texts = {
   eventsFrom: 'Events before {time} are not loaded.',
   loadEarlier: 'Load earlier events',
   noHistory:
-    'Health history is not available. It requires release 0.4.0 or later on all servers, and limits.health_history_size above 0.',
+    'Health history is not available. It requires limits.health_history_size above 0 on the servers.',
   serviceOnNode: '{name} on {node}',
   becameCritical: '{name} became critical',
   gotWarning: '{name} changed to warning',

@@ -93,8 +93,7 @@ export const texts: Translation<typeof english> = {
   eventsHidden: '可能还有您无权查看的事件。',
   eventsFrom: '{time} 之前的事件尚未加载。',
   loadEarlier: '加载更早的事件',
-  noHistory:
-    'Server 节点没有保存健康历史。这需要所有 Server 节点运行 0.4.0 或更高版本，且 limits.health_history_size 大于 0。',
+  noHistory: 'Server 节点没有保存健康历史。请将 Server 节点的 limits.health_history_size 设为大于 0。',
   serviceOnNode: '{node} 上的 {name}',
   becameCritical: '{name} 变为异常',
   gotWarning: '{name} 出现警告',

@@ -155,7 +155,6 @@ export const texts = {
     'No calls are known yet. They appear when a service has upstreams in the mesh, or when a client looks up a service by DNS, HTTP or xDS.',
   noTroubledCalls: 'No service with known calls has a problem.',
   noServiceInGraph: 'No service with known calls matches “{words}”.',
-  graphUnsupported: 'The servers are too old for the graph.',
   tooManyToDraw: '{count} services are too many to draw. Search, or use the list.',
   layoutFailed: 'The graph could not be drawn. The lists contain the same information.',
   graphOutdated: 'This may be out of date: the agent reports “{reason}”.',
@@ -178,7 +177,6 @@ export const texts = {
   findingUnchecked: 'Not checked',
   explainRequest: 'Explain a specific request',
   cannotExplain: 'There is no explanation: {reason}',
-  explainUnsupported: 'This agent is too old to explain calls.',
   explainOnlyHere: 'Only an agent in that datacenter can explain its calls.',
 
   // HTTP permissions

@@ -147,7 +147,6 @@ export const texts: Translation<typeof english> = {
     '还没有已知的调用。当服务在网格中配置了上游，或有程序通过 DNS、HTTP 或 xDS 查询服务时，调用就会显示在这里。',
   noTroubledCalls: '有已知调用的服务均无异常。',
   noServiceInGraph: '有已知调用的服务中，没有与“{words}”匹配的。',
-  graphUnsupported: 'Server 版本过旧，不支持调用图。',
   tooManyToDraw: '{count} 个服务过多，无法画在一张图中。请搜索，或使用列表。',
   layoutFailed: '无法绘制此图。列表中有相同的信息。',
   graphOutdated: '此处可能已过时：Agent 报告“{reason}”。',
@@ -170,7 +169,6 @@ export const texts: Translation<typeof english> = {
   findingUnchecked: '未检查',
   explainRequest: '诊断某个请求',
   cannotExplain: '无法诊断：{reason}',
-  explainUnsupported: '此 Agent 版本过旧，不支持诊断调用。',
   explainOnlyHere: '只有该数据中心的 Agent 才能诊断其中的调用。',
 
   // HTTP permissions

@@ -34,7 +34,6 @@ export const texts = {
   searchNamespaces: 'Search namespaces',
   namespaceMeans:
     'A namespace has its own services, keys and locks, so that dev and prod can use the same names in one cluster.',
-  namespacesUnsupported: 'Namespaces need servers of release 0.9.0 or newer.',
   noFailuresSeen: 'No failures seen',
   healthUnknown: 'Health unknown',
   sizeOfLimit: '{size} of {limit}',

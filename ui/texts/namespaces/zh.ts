@@ -33,7 +33,6 @@ export const texts: Translation<typeof english> = {
   openHost: '在 default 中打开此节点',
   searchNamespaces: '搜索命名空间',
   namespaceMeans: '每个命名空间都有独立的服务、键和锁，因此开发和生产环境可以在同一集群中使用相同的名称。',
-  namespacesUnsupported: '命名空间需要 0.9.0 或更高版本的 Server 节点。',
   noFailuresSeen: '未发现故障',
   healthUnknown: '健康状况未知',
   sizeOfLimit: '{size}，上限 {limit}',

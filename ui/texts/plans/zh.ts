@@ -24,8 +24,6 @@ export const texts: Translation<typeof english> = {
   noChangesKept: 'Server 节点没有保留此文件夹的变更。',
   changesAreLimited: 'Server 节点保留的版本数量有限，较早的变更可能缺失。超过 {max} 个键的删除不会列出。',
   changesDenied: '查看和撤销变更需要整个文件夹的读取权限。请打开子文件夹，或查看单个键的版本历史。',
-  changesUnsupported:
-    '查看和撤销变更需要此 Agent 和 Server 节点运行 Proconsul 0.8.0。升级之前，可以打开单个键并恢复其历史版本。',
   changeNotKept: 'Server 节点上没有此文件夹的变更 {index}。保留的版本数量有限。',
   changeUnproven: '此变更可能还写入了其他键，但其版本已不再保留。只能撤销这里显示的键。',
   changeReachesOutside: '此变更还写入了其他文件夹中的键，而您无权读取整个上级文件夹。只能撤销这里显示的键。',
