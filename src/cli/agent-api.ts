@@ -296,7 +296,7 @@ export class AgentApi {
     return isNamed && (status === 400 || status === 404)
   }
 
-  /** Whether an older agent has refused the name `default`. Throws if it does not know the prefix. */
+  /** Whether an agent of Consul has refused the name `default`. Throws if it does not know the prefix. */
   #needsPlainRequest(placement: Placement, { status, body }: ApiResponse): boolean {
     if (!this.#mayRefuseNamespace(placement, { status })) return false
     const refusal = { status, text: body.toString() }
@@ -308,7 +308,7 @@ export class AgentApi {
   #expectDone({ status, headers }: Pick<ApiResponse, 'status' | 'headers'>, body: Buffer): void {
     if (status === 200) return
     const bodyText = body.toString().trim()
-    const sentence = `${this.#errorPrefix}: Unexpected response code: ${status}${bodyText && ` (${bodyText})`}${remedyForOlder(bodyText)}${remedyForRedirect(headers.location)}${status === 401 ? remedyForLogin : ''}`
+    const sentence = `${this.#errorPrefix}: Unexpected response code: ${status}${bodyText && ` (${bodyText})`}${remedyForConsul(bodyText)}${remedyForRedirect(headers.location)}${status === 401 ? remedyForLogin : ''}`
     const Kind = status >= 500 || status === 429 ? TransientCliError : CliError
     throw new Kind(sentence, 1, headers['x-proconsul-error']?.toString())
   }
@@ -375,9 +375,9 @@ const readToken = oncePerPipe((file): string => {
   }
 })
 
-/** Consul and older releases reject newer requests with messages that do not explain the cause. */
-function remedyForOlder(bodyText: string): string {
+/** Consul rejects Proconsul's own requests with messages that do not explain the cause. */
+function remedyForConsul(bodyText: string): string {
   const signs = [expiryGuard, 'not a recognized HTTP API endpoint', 'Namespaces are a Consul Enterprise']
   if (!signs.some((sign) => bodyText.includes(sign))) return ''
-  return '\nThe agent or its servers may run Consul or an older Proconsul. Upgrade them, or choose another agent with -http-addr.'
+  return '\nThe agent may run Consul, which lacks this feature. Choose an agent of Proconsul with -http-addr.'
 }

@@ -90,7 +90,7 @@ function whyElsewhere({ namespace, namedNamespace, isPortFixed }: AgentApi): str
   return isPortFixed ? `this port serves only ${name}` : `the agent's default_namespace is ${name}`
 }
 
-/** For work on behalf of the whole cluster. Names `default` only if needed, since older agents log that as an error. */
+/** For work on behalf of the whole cluster. Names `default` only if needed, since Consul logs that as an error. */
 export async function inDefaultNamespace(api: AgentApi): Promise<AgentApi> {
   return (await reachesDefault(api)) ? api : api.withNamespace(defaultNamespace)
 }

@@ -3,7 +3,7 @@
  *
  * Servers do not tell an anonymous caller that they omitted something, and a local token counts as anonymous
  * in another datacenter. A sync from there would take the hidden keys for absent, and prune them from its
- * target. Our servers mark such a listing since 0.9.0, but older ones and Consul do not.
+ * target. Proconsul marks the listing of a local token, but Consul does not.
  */
 import { keyPath } from '../base/rules/key-path.ts'
 import type { KeyReply, Send } from './apply.ts'

@@ -20,8 +20,8 @@ test.each([
   ['maint -enable -datacenter=dc2', '-datacenter may only be provided with -node'],
   ['maint -node=nope -datacenter=dc2', 'Unknown node "nope"'],
   ['maint -node=10.1.0.7 -service=a -disable', `run 'proconsul maint -disable -service=a' on a server`],
-  ['maint -node=web -enable', 'may run Consul or an older Proconsul'],
-  ['kv put -expire=1m a b', 'may run Consul or an older Proconsul'],
+  ['maint -node=web -enable', 'may run Consul'],
+  ['kv put -expire=1m a b', 'may run Consul'],
 ])('%s fails with the reason', async (line, reason) => {
   const outcome = await runWith(line.split(' '), { environment: { CONSUL_HTTP_ADDR: agent.address } })
   expect(outcome).toEqual({ code: 1, stdout: '', stderr: expect.stringContaining(reason) })

@@ -1,4 +1,4 @@
-/** How commands name a namespace, at older agents and at one whose default is `dev`. */
+/** How commands name a namespace, at agents of Consul and at one whose default is `dev`. */
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { jsonReply } from '../../src/api/replies.ts'
@@ -34,7 +34,7 @@ test.each([
   expect(asked).toEqual([sent])
 })
 
-test('an older agent serves the name default, and its 404 for a prefix is no missing key', async () => {
+test('an agent of Consul serves the name default, and its 404 for a prefix is no missing key', async () => {
   const refused = [400, 'Invalid query parameter: "ns" - Namespaces are a Consul Enterprise feature'] as const
   const unknown = [404, 'Invalid URL path: not a recognized HTTP API endpoint'] as const
   const { run } = await agentWith({
@@ -48,7 +48,7 @@ test('an older agent serves the name default, and its 404 for a prefix is no mis
   })
   expect(await run('kv put -namespace=default k')).toMatchObject({ code: 0 })
   expect(await run('kv changes -namespace=default p')).toMatchObject({ code: 0 })
-  expect(await run('kv put -namespace=dev k')).toMatchObject(saying(1, 'Upgrade them'))
+  expect(await run('kv put -namespace=dev k')).toMatchObject(saying(1, 'may run Consul'))
   for (const line of ['kv export p', 'kv changes p'])
     expect(await run(line, { path: '/ns/dev' })).toMatchObject(saying(1, 'does not serve /ns/dev'))
 })

@@ -34,7 +34,7 @@ test('diff, sync and search work against Consul, and the others say what is miss
   for (const line of ['changes p', 'revert p 5'])
     expect(await kv(line)).toMatchObject({
       code: 1,
-      stderr: expect.stringContaining('needs Proconsul 0.8.0'),
+      stderr: expect.stringContaining('probably runs Consul'),
     })
   const verified = await kv(`sync -verify=1s -service=shop ${directoryOf({ a: '1' })} q`)
   expect(verified).toMatchObject({ code: 1, stderr: expect.stringContaining('Consul lacks') })

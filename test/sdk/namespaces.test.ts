@@ -24,7 +24,7 @@ test('an option replaces the setting, and that replaces the address and the envi
   expect(asked).toEqual(['GET /v1/kv/k?ns=a', 'GET /ns/c/v1/kv/k', 'GET /ns/d/v1/kv/k'])
 })
 
-test('an older agent serves only default, and its 404 is no missing key', async () => {
+test('an agent of Consul serves only default, and its 404 is no missing key', async () => {
   const unknown = [404, 'Invalid URL path: not a recognized HTTP API endpoint'] as const
   const { address } = await agentWith({
     'GET /ns/dev/v1/kv/k': unknown,

@@ -28,7 +28,7 @@ export interface WriteKeyOptions extends RequestOptions {
   readonly expire?: string | undefined
 }
 
-/** Agents that would ignore `expire` and keep the key forever reject this as the first `flags` parameter. */
+/** Consul would ignore `expire` and keep the key forever, but rejects this as the first `flags` parameter. */
 const expiryGuard = 'expire-needs-proconsul-0.4.0'
 
 const decodeKeys = (body: Buffer): readonly KeyValue[] =>

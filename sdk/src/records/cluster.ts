@@ -125,13 +125,12 @@ export interface NotificationStatus {
   readonly Error: string
   /** Why the watch is holding back notifications; empty if it is not. */
   readonly Blocked: string
-  /** This field and the next three are missing if the leader runs release 0.4.0. */
-  readonly Filter?: string
+  readonly Filter: string
   /** Why the watch may miss failures. */
-  readonly Warnings?: readonly string[]
+  readonly Warnings: readonly string[]
   /** How many rejected messages this leader has skipped, and the last of them. */
-  readonly Skipped?: number
-  readonly LastSkipped?: string
+  readonly Skipped: number
+  readonly LastSkipped: string
 }
 
 export interface NotificationTrial extends Pick<NotificationStatus, 'Name' | 'Receiver'> {

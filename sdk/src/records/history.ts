@@ -42,8 +42,7 @@ export interface HealthChange {
   readonly Status: HistoryStatus
   /** The check belongs to the node, and has changed the status of this instance. */
   readonly Inherited: boolean
-  /** Servers before 0.5.0 do not send it. */
-  readonly Cause?: EndCause | ''
+  readonly Cause: EndCause | ''
   readonly ExitCode?: number
 }
 
@@ -62,10 +61,10 @@ export interface HealthTimeline extends StatusSince {
   /** The first letter of the worst status in each of the last 96 15-minute slots, or `-`. */
   readonly Strip: string
   readonly Checks: readonly (StatusSince & { readonly CheckID: string })[]
-  /** For an instance or a node, its status or `flapping`. Servers before 0.5.0 send none of the following fields. */
-  readonly State?: ServiceState | StatusSince['Status']
-  readonly StateSince?: string
-  /** Only for a service in an outage, from servers of 0.8.0 or newer. */
+  /** For an instance or a node, its status or `flapping`. */
+  readonly State: ServiceState | StatusSince['Status']
+  readonly StateSince: string
+  /** Only for a service in an outage. */
   readonly OutageSince?: string
   /** Only for a service. Instances that pass or have a warning are healthy. */
   readonly Instances?: Readonly<

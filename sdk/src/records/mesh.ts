@@ -256,14 +256,13 @@ export interface XdsStream extends MeshRecord {
   /** Why upstreams or linked services are left out or lack endpoints. */
   readonly Missing?: readonly string[]
   readonly LastRejection: (MeshRecord & { readonly Message: string; readonly Current: boolean }) | null
-  /** Agents of 0.4.0 send none of the following. */
-  readonly State?: 'following' | 'waiting' | 'outdated' | 'refused' | 'deregistered' | 'disconnected'
+  readonly State: 'following' | 'waiting' | 'outdated' | 'refused' | 'deregistered' | 'disconnected'
   /** Why the proxy is out of sync, and since when; empty if it is in sync. */
-  readonly Reason?: string
-  readonly Since?: string
-  readonly Connected?: boolean
+  readonly Reason: string
+  readonly Since: string
+  readonly Connected: boolean
   /** The services whose calls the proxy denies, because it rejected an access or TLS rule. */
-  readonly Closed?: readonly string[]
+  readonly Closed: readonly string[]
   /** The services for which the proxy retains an older route or certificate. */
-  readonly HeldBack?: readonly { readonly Service: string; readonly Reason: string }[]
+  readonly HeldBack: readonly { readonly Service: string; readonly Reason: string }[]
 }

@@ -63,7 +63,7 @@ const unsent = new Set([
   'UND_ERR_CONNECT_TIMEOUT',
 ])
 
-/** Recognises errors by their text, for Consul and Proconsul 0.1.0. */
+/** Recognises errors by their text, for Consul. */
 const texts: readonly (readonly [RegExp, string])[] = [
   [/No cluster leader/, 'raft.no-leader'],
   [/node is not the leader/, 'raft.not-leader'],

@@ -28,11 +28,11 @@ export interface Placement {
   readonly ns: string | undefined
 }
 
-/** Release 0.8.0 and Consul ignore `?ns` here, and would write into `default`. They cannot ignore a prefix. */
+/** Consul ignores `?ns` here, and would write into `default`. It cannot ignore a prefix. */
 const ignoresParameter = /^\/v1\/(?:txn|query|event)(?:\/|$)/
 
 /**
- * Prefers `?ns`. Older agents refuse it for keys, services and sessions, and ignore it for members and
+ * Prefers `?ns`. Consul refuses it for keys, services and sessions, and ignores it for members and
  * snapshots, which therefore work with a stray CONSUL_NAMESPACE. Consul Enterprise understands it too.
  */
 export function placeNamespace(choice: NamespaceChoice, path: string): Placement {
@@ -64,5 +64,5 @@ export function refusesPrefix({ prefix }: Placement, { status, text }: Refusal):
 }
 
 export function prefixUnknown(address: string, { prefix }: Placement): string {
-  return `the agent at ${address} does not serve ${prefix}; namespaces need Proconsul 0.9.0, so upgrade it, or name no namespace`
+  return `the agent at ${address} does not serve ${prefix}, so it may run Consul; use an agent of Proconsul, or name no namespace`
 }

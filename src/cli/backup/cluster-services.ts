@@ -33,7 +33,7 @@ export async function otherNamespaces(api: AgentApi): Promise<readonly string[]>
     if (!Array.isArray(all)) return []
     return all.map(({ Name }) => Name).filter((name) => name !== defaultNamespace)
   } catch (error) {
-    // Earlier releases lack the endpoint.
+    // Consul lacks the endpoint.
     if (error instanceof CliError && !(error instanceof TransientCliError)) return []
     throw error
   }

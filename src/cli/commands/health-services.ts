@@ -52,7 +52,7 @@ export const healthServices = agentCommand({
   },
 })
 
-/** Undefined if unknown. Releases before 0.9.0 lack the endpoint, and the list of services is valid without it. */
+/** Undefined if unknown. The list of services is valid without them. */
 async function readableNamespaces(api: AgentApi): Promise<readonly NamespaceSummary[] | undefined> {
   const all = await api.get<NamespaceSummary[]>('/v1/internal/ui/namespaces').catch(() => undefined)
   return Array.isArray(all) ? all : undefined

@@ -7,7 +7,7 @@ import { CliError } from '../cli-error.ts'
 
 const path = '/v1/operator/notifications'
 
-function problemsOf({ Name, Error, Blocked, Warnings = [], LastSkipped }: NotificationStatus): string {
+function problemsOf({ Name, Error, Blocked, Warnings, LastSkipped }: NotificationStatus): string {
   const problems = [
     Error && `it cannot deliver: ${Error}`,
     Blocked && `it holds notifications back: ${Blocked}`,

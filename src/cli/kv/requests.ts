@@ -147,9 +147,7 @@ export async function listChanges(api: AgentApi, prefix: string, query: Query): 
 
 export function changesIn(reply: Reply, remedy: string): ListedChange[] {
   if (reply.status !== 404) return rowsOf(reply)
-  throw refusal(
-    `This cluster does not list changes, which needs Proconsul 0.8.0 on the agent and the servers; ${remedy}`,
-  )
+  throw refusal(`This agent does not list changes, so it probably runs Consul; ${remedy}`)
 }
 
 /** The message of an error, for use within another sentence. */

@@ -108,7 +108,7 @@ async function sendBatch(api: AgentApi, operations: readonly object[]): Promise<
   const response = await api.send('PUT', '/v1/config-batch', { body: exactText(operations), accept: 404 })
   if (response.status === 200) return response
   throw new CliError(
-    'Nothing was changed: the agent or its servers run Consul or an older Proconsul, which take one entry at a time. ' +
-      'Give one file, or upgrade them.',
+    'Nothing was changed: the agent runs Consul, which takes one entry at a time. ' +
+      'Give one file, or choose an agent of Proconsul with -http-addr.',
   )
 }
