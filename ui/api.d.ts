@@ -1403,7 +1403,7 @@ export interface Endpoints {
       Service?: string
       /** A node's name, instead of `Service`. */
       Node?: string
-      /** A peer's name, instead of both. It needs format level 10. */
+      /** A peer's name, instead of both. */
       Peer?: string
       /** Why. */
       Reason: string

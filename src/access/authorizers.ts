@@ -65,7 +65,7 @@ export function isAllowed(
  * A token may be read-only in `namespace_prefix ""`, and then get a block that only denies prod's secrets. That
  * block displaces the first, so with the default policy `allow`, the token could delete all other keys of prod.
  * Displaced blocks therefore fill the gaps, closest first. With `deny` they do not: that would grant rights
- * which the same token lacks on an agent of 0.9.0.
+ * which the same stored policies did not grant in 0.9.0.
  */
 export function effectiveRules(
   policies: readonly Policy[],

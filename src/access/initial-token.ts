@@ -33,7 +33,7 @@ export function wasDeleted(state: Marks, secretHash: string): boolean {
 /** Call this before tokens are removed. Marks only initial tokens, because metadata is never removed. */
 export async function markDeleted(cluster: Cluster, tokens: readonly TokenData[]): Promise<void> {
   for (const { secretHash, description, accessorId } of tokens) {
-    // Leaders of 0.3.0 and of Consul create the token without a mark.
+    // The data of 0.3.0 and of Consul has the token without a mark.
     const isInitial =
       description === initialDescription || cluster.state.metadata(configuredMark(secretHash)) !== undefined
     if (isInitial)

@@ -237,7 +237,7 @@ export const history: Topic = {
       body: object({
         'Service?': "A service's name.",
         'Node?': "A node's name, instead of `Service`.",
-        'Peer?': "A peer's name, instead of both. It needs format level 10.",
+        'Peer?': "A peer's name, instead of both.",
         Reason: 'Why.',
         TTL: duration('How long it lasts, up to `720h`.'),
       }),

@@ -26,7 +26,7 @@ export interface Row {
   readonly ageMs: number
   readonly isWatching: boolean
   readonly index: number
-  /** Only for xDS clients: the service that the client acts for, or empty. `via` is `watch`, as 0.7.0 agents expect. */
+  /** Only for xDS clients: the service that the client acts for, or empty. Their `via` is `watch`. */
   readonly xdsCaller?: string | undefined
 }
 
@@ -36,7 +36,7 @@ export interface Report {
 }
 
 export const gossipQueryName = 'proconsul:consumers'
-/** Its payload is a namespace, a space and a question. Under the other name, an agent of 0.8.0 would report the readers of `default`. */
+/** Its payload is a namespace, a space and a question. The other query has no namespace, and asks about `default`. */
 export const namespacedQueryName = 'proconsul:ns-consumers'
 /** An agent's gossip response. `partial` also means that no server accepted the report. */
 export type Outcome = 'complete' | 'partial'

@@ -75,7 +75,7 @@ export const lossesOf = ({ loss, earlierLosses = [] }: Timeline): readonly Loss[
 
 /** The start of an outage as the replicated rules of format level 5 see it. */
 export function outageSince(service: Timeline): number | undefined {
-  // Timelines from a lower format level lack the field.
+  // Timelines that were stored at a lower format level lack the field.
   return service.outageSince ?? (service.status === 'critical' ? service.since : undefined)
 }
 

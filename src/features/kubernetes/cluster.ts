@@ -92,7 +92,7 @@ export class Cluster {
     return this.services.objects.get('default/kubernetes')?.uid
   }
 
-  /** Returns undefined if the namespace is unreadable, as with the RBAC role for 0.5.0. `id` alone then identifies the cluster. */
+  /** Returns undefined if the namespace is unreadable, because the RBAC role does not allow it. `id` alone then identifies the cluster. */
   async readKubeSystemId(): Promise<string | undefined> {
     const asking = { timeoutMs: identityTimeoutMs, cancellation: new Cancellation() }
     const found = await this.#server

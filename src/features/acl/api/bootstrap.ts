@@ -85,7 +85,7 @@ function inheritedAt(state: Registry['state']): number {
   const { access } = state
   const [policies, tokens] = [access.all('policies').run().value, access.all('tokens').run().value]
   const ids = [...policies.map(({ id }) => id), ...tokens.map(({ accessorId }) => accessorId)]
-  // Backups and older releases lack the mark.
+  // Backups and the data of older releases lack the mark.
   const isInUse =
     state.metadata('acl-secondary') !== undefined || ids.some((id) => !id.startsWith(reservedIdPrefix))
   return isInUse ? (access.one('policies', managementPolicyId).run().value?.createIndex ?? 1) : 0

@@ -182,7 +182,7 @@ export interface TokenRights {
   /** The index of the latest change to the token, its roles or its policies. */
   readonly ModifyIndex: number
   readonly Policies: readonly {
-    /** Only for the built-in policies. Release 0.8.0 omits it, so they cover only `default` then. */
+    /** Only for the built-in policies. */
     readonly ID?: string
     readonly Name: GrantedPolicy['name']
     readonly Rules: GrantedPolicy['rules']

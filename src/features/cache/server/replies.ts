@@ -17,7 +17,7 @@ export function replySource(read: CopiedRead): Source {
   let rows: readonly string[] = []
   return {
     topics: () => query?.topics ?? [],
-    // A handler may respond without a query, such as below the format level of its feature.
+    // A handler may respond without a query, for example with an error.
     isPolled() {
       return query === undefined
     },
