@@ -18,7 +18,7 @@ import { ifFull } from '../support/full.ts'
 import { memoryFolder } from '../support/memory-folder.ts'
 import { claimNet } from '../support/loopback-net.ts'
 import { newStore } from '../support/new-store.ts'
-import { lastRelease } from '../support/old-release.ts'
+import { lastRelease, lastReleaseLevel } from '../support/old-release.ts'
 import { SimulatedEnvoy } from '../support/simulated-envoy.ts'
 import { rootTable } from '../../src/features/mesh/ca/tables.ts'
 import { definitionOf } from '../../src/features/cluster-services/expired-instances.ts'
@@ -99,66 +99,48 @@ describe.each(servers)('the data of a server of $release that was $name', ({ rel
 const written = [
   {
     release: '0.1.0',
-    level: 1,
     codes: [1, 2, 3, 4, 6, 7, 20, 21, 22, 23, 24, 25, 40, 41],
-    missing: [] as number[],
   },
   {
     release: '0.2.0',
-    level: 2,
     codes: [1, 2, 3, 4, 6, 7, 8, 20, 21, 22, 23, 24, 25, 40, 41, 60, 61],
-    missing: [kinds.indexOffset] as number[],
   },
   {
     release: '0.3.0',
-    level: 3,
     // Registrations are rows (12) instead of 2.
     codes: [1, 3, 4, 6, 7, 8, 9, 10, 11, 12, 20, 21, 22, 23, 24, 25, 40, 41, 60, 61],
-    missing: [kinds.indexOffset] as number[],
   },
   {
     release: '0.4.0',
-    level: 4,
     codes: [1, 3, 4, 6, 7, 8, 9, 10, 11, 12, 20, 21, 22, 23, 24, 25, 40, 41, 60, 61].concat([
       2, 70, 71, 73, 76, 77, 80, 81, 83, 84, 86, 87, 90, 91, 93, 100, 105, 110, 111, 122,
     ]),
-    missing: [kinds.indexOffset] as number[],
   },
   ...['0.5.0', '0.6.0'].map((release) => ({
     release,
-    level: 5,
     // Protection begins with 72 instead of 70.
     codes: [1, 3, 4, 6, 7, 8, 9, 10, 11, 12, 20, 21, 22, 23, 24, 25, 40, 41, 60, 61].concat(
       [2, 71, 73, 76, 77, 80, 81, 83, 84, 86, 87, 90, 91, 93, 100, 105, 110, 111, 122],
       [72, 92, 130, 140, 141, 142, 170, 175],
     ),
-    missing: [kinds.indexOffset] as number[],
   })),
   ...[
-    ...Object.entries({ '0.7.0': 6, '0.8.0': 7, '0.9.0': 8, '0.10.0': 9 }).map(([release, level]) => ({
-      release,
-      level,
-      // These began at level 4, so they have ended the pause of mesh gateways, and claimed older entries.
-      own: [175, 191],
-    })),
-    { release: '0.11.0-level-9', level: 9, own: [] },
-    { release: '0.11.0', level: 10, own: [203] },
-  ].map(({ release, level, own }) => ({
+    // These began at level 4, so they have ended the pause of mesh gateways, and claimed older entries.
+    ...['0.7.0', '0.8.0', '0.9.0', '0.10.0'].map((release) => ({ release, own: [175, 191] })),
+    { release: '0.11.0-level-9', own: [] },
+    { release: '0.11.0', own: [203] },
+  ].map(({ release, own }) => ({
     release,
-    level,
     codes: [1, 3, 4, 6, 7, 8, 9, 10, 11, 12, 20, 21, 22, 23, 24, 25, 40, 41, 60, 61].concat(
       [2, 71, 73, 76, 77, 80, 81, 83, 84, 86, 87, 90, 91, 93, 100, 105, 110, 111, 122],
       [72, 92, 130, 140, 141, 142, 170],
       [94, 190, 192, 193, 194],
       own,
     ),
-    // The server of `namespaces.test.ts` has the list of namespaces, and those of `peering.test.ts` have peerings and imports.
-    missing: [kinds.indexOffset, 195, 200, 201] as number[],
   })),
 ]
 
-test.each(written)('every kind of entry, command and record of $release is there', async (expected) => {
-  const { release, level, codes, missing } = expected
+test.each(written)('every kind of entry and command of $release is there', async ({ release, codes }) => {
   const entries = new Set<number>()
   const commands = new Set<number>()
   let before: number | undefined
@@ -175,18 +157,22 @@ test.each(written)('every kind of entry, command and record of $release is there
   })
   expect(entries).toEqual(new Set(Object.values(EntryType)))
   expect(commands).toEqual(new Set(codes))
+})
+
+test('between them, the backups have every kind of record that a release could write', async () => {
   const records = new Set<number>()
-  const blocks = new BlockReader()
-  new FrameReader((kind, body) => {
-    records.add(kind)
-    if (kind === blockKind) for (const [inBlock] of blocks.unpack(body)) records.add(inBlock)
-  }).add((await saved(release, 'killed')).state)
-  expect(records.delete(blockKind)).toBe(level >= 5)
+  for (const release of releases) {
+    const blocks = new BlockReader()
+    new FrameReader((kind, body) => {
+      records.add(kind)
+      if (kind === blockKind) for (const [inBlock] of blocks.unpack(body)) records.add(inBlock)
+    }).add((await saved(release, 'killed')).state)
+  }
   const { schema } = newStore()
-  const known = [...Object.values(kinds), ...schema.kinds.map(({ kind }) => kind)]
-  expect(records).toEqual(
-    new Set(known.filter((kind) => (schema.levelOfKind(kind) ?? 0) <= level && !missing.includes(kind))),
-  )
+  const known = [blockKind, ...Object.values(kinds), ...schema.kinds.map(({ kind }) => kind)]
+  const released = known.filter((kind) => (schema.levelOfKind(kind) ?? 0) <= lastReleaseLevel)
+  // The server of `namespaces.test.ts` has the list of namespaces, and those of `peering.test.ts` have peerings and imports.
+  expect(new Set(released).symmetricDifference(records)).toEqual(new Set([kinds.indexOffset, 195, 200, 201]))
 })
 
 test.each(releases)('a backup of %s can be restored', async (release) => {

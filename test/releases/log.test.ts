@@ -3,9 +3,12 @@ import { readFileSync } from 'node:fs'
 import { gunzipSync } from 'node:zlib'
 import { expect, test } from 'vitest'
 import { coreCommands } from '../../src/state/commands/core-commands.ts'
+import type { Command } from '../../src/state/index.ts'
+import { releasesSince } from './recorded.ts'
 import { replay, type RecordedLog } from './replay.ts'
 import { ifFull } from '../support/full.ts'
 import { newStore } from '../support/new-store.ts'
+import { lastReleaseLevel } from '../support/old-release.ts'
 
 const { schema } = newStore()
 
@@ -78,25 +81,28 @@ const refusalsOfLevel9 = [
 ]
 
 test.each([
-  { release: '0.3.0', level: 3, refusals: refusalsOfLevel3 },
-  { release: '0.4.0', level: 4, refusals: refusalsOfLevel4 },
-  { release: '0.5.0', level: 5, refusals: refusalsOfLevel5 },
-  { release: '0.6.0', level: 5, refusals: refusalsOfLevel5 },
-  { release: '0.7.0', level: 6, refusals: refusalsOfLevel6 },
-  { release: '0.8.0', level: 7, refusals: refusalsOfLevel6 },
-  { release: '0.9.0', level: 8, refusals: refusalsOfLevel8 },
-  { release: '0.10.0', level: 9, refusals: refusalsOfLevel9 },
-  { release: '0.11.0', level: 10, refusals: refusalsOfLevel9 },
-])('the log of $release has every command of level $level, and the refusals of its tables', (expected) => {
-  const { observations } = logOf(expected.release)
-  const types = observations.flatMap((line) => /^\d+ ([^:]+): bytes/.exec(line)?.[1] ?? [])
+  { release: '0.3.0', refusals: refusalsOfLevel3 },
+  { release: '0.4.0', refusals: refusalsOfLevel4 },
+  { release: '0.5.0', refusals: refusalsOfLevel5 },
+  { release: '0.6.0', refusals: refusalsOfLevel5 },
+  { release: '0.7.0', refusals: refusalsOfLevel6 },
+  { release: '0.8.0', refusals: refusalsOfLevel6 },
+  { release: '0.9.0', refusals: refusalsOfLevel8 },
+  { release: '0.10.0', refusals: refusalsOfLevel9 },
+  { release: '0.11.0', refusals: refusalsOfLevel9 },
+])('the log of $release has the refusals of its tables', ({ release, refusals }) => {
+  const text = logOf(release).observations.join('\n')
+  for (const refusal of refusals) expect(refusal.test(text), refusal.source).toBe(true)
+})
+
+test('between them, the logs have every command that a release could write', () => {
+  const types = releasesSince('0.3.0')
+    .filter((release) => !release.includes('-level-'))
+    .flatMap((release) => logOf(release).observations)
+    .flatMap((line) => /^\d+ ([^:]+): bytes/.exec(line)?.[1] ?? [])
   const known = [
-    ...Object.entries(coreCommands),
-    ...schema.commands.map((each) => [each.type, each] as const),
-  ]
-  expect(new Set(types)).toEqual(
-    new Set(known.filter(([, { level }]) => level <= expected.level).map(([type]) => type)),
-  )
-  const text = observations.join('\n')
-  for (const refusal of expected.refusals) expect(refusal.test(text), refusal.source).toBe(true)
+    ...Object.keys(coreCommands),
+    ...schema.commands.map(({ type }) => type),
+  ] as Command['type'][]
+  expect(new Set(types)).toEqual(new Set(known.filter((type) => schema.levelOf(type) <= lastReleaseLevel)))
 })

@@ -160,7 +160,9 @@ export const changingInterval: TracedProcedure = async (site, confirmations) => 
   await hosts.remove(b)
   await hosts.expectIntervals([a, 1_000])
   const old = await hosts.add(Object.assign(site.client('old', 13, [1]), { release: lastRelease }))
-  await hosts.expectIntervals([a, 2_800], [old, 2_800])
+  await hosts.expectIntervals([a, 2_200], [old, 2_200])
+  await hosts.ask(old, `GET ${target}`, { headers: { 'cache-control': 'max-age=1' } })
+  await hosts.expectIntervals([a, 2_800], [old, 1_000])
   expect(confirmations.openings.get(addressOf(a)), 'another interval needs no new stream').toBe(openings)
 
   await expectPromptChange(hosts, a, site)
@@ -171,9 +173,9 @@ export const changingInterval: TracedProcedure = async (site, confirmations) => 
   await hosts.ask(c, 'GET /v1/kv/key?max_stale=2400ms')
   await hosts.expectIntervals([a, 2_800], [c, 1_900])
   await hosts.ask(c, `GET ${target}`, { headers: { 'cache-control': 'max-age=1' } })
-  await hosts.expectIntervals([a, 2_800], [c, 1_000], [old, 2_800])
+  await hosts.expectIntervals([a, 2_800], [c, 1_000], [old, 1_000])
 
-  await expectNoticedFreeze(hosts, site, [a, 2_800], [c, 1_000], [old, 2_800])
+  await expectNoticedFreeze(hosts, site, [a, 2_800], [c, 1_000], [old, 1_000])
   await until(site.world, 'a is confirmed again', async () => isCurrent(await hosts.ask(a, `GET ${target}`)))
 }
 
