@@ -4,7 +4,6 @@
  *
  *     node scripts/run.mjs bench/health-history.ts
  */
-import { newestLevel } from '../src/base/format-level.ts'
 import { historyEntries } from '../src/features/history/tables.ts'
 import { evict } from '../src/features/history/eviction.ts'
 import { decodeCommand, encodeCommand, type Command } from '../src/state/index.ts'
@@ -47,7 +46,7 @@ function measure(commandAt: (count: number) => Command): string {
   })
   for (let round = 0; round < rounds; round++) {
     const commands = Array.from({ length: atOnce }, (_, at) => commandAt(round * atOnce + at))
-    const entries = commands.map((command) => encodeCommand(command, 1, newestLevel))
+    const entries = commands.map((command) => encodeCommand(command, 1))
     for (const side of round % 2 ? sides : sides.toReversed()) {
       const beganUs = cpuUs()
       for (const entry of entries) side.state.apply(++side.index, decodeCommand(entry), 1_700_000_000 + round)

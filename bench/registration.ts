@@ -8,7 +8,6 @@ import { elsewhere } from '../src/api/remote-datacenter.ts'
 import type { RegistryContext } from '../src/api/reading/registry-context.ts'
 import { allRights } from '../src/api/rights.ts'
 import { register } from '../src/api/v1/registration.ts'
-import { newestLevel } from '../src/base/format-level.ts'
 import { apiRequest } from '../src/ports/request.ts'
 import { decodeCommand, encodeCommand, type Command } from '../src/state/index.ts'
 import { newStore } from '../test/support/new-store.ts'
@@ -55,7 +54,7 @@ function measure(instances: number, hasCheck: boolean): string {
       void register(context, { request, rights: allRights } as Parameters<typeof register>[1])
     }
     times.push(cpuUs())
-    const entries = commands.map((command) => encodeCommand(command, undefined, newestLevel))
+    const entries = commands.map((command) => encodeCommand(command))
     times.push(cpuUs())
     const decoded = entries.map((entry) => decodeCommand(entry))
     times.push(cpuUs())

@@ -8,8 +8,9 @@ import { execFileSync } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { newestLevel, gates } from '../src/base/format-level.ts'
+import { newestLevel } from '../src/base/format-level.ts'
 import { decodeCommand, encodeCommand, type Command, type StateStore } from '../src/state/index.ts'
+import { ruleLevels } from '../src/state/rule-levels.ts'
 import { encodeFrames, type Frame } from '../src/state/snapshot/frames.ts'
 import { kinds, type Head } from '../src/state/snapshot/snapshot-format.ts'
 import { SnapshotReader } from '../src/state/snapshot/snapshot-reader.ts'
@@ -48,7 +49,7 @@ function registration(at: number, idsDiffer: boolean): Command {
 function register(store: StateStore, idsDiffer: boolean): void {
   let index = 1
   const write = (command: Command): void => {
-    const entry = encodeCommand(command, undefined, newestLevel, store.schema)
+    const entry = encodeCommand(command, undefined, store.schema)
     store.apply(++index, decodeCommand(entry, store.schema), 1_800_000_000 + (index >> 12))
     store.flush()
   }
@@ -87,7 +88,10 @@ function measure(store: StateStore, fill: () => void): Result {
 function withoutBlocks(store: StateStore): Iterable<Buffer> {
   const frames: Frame[] = []
   const reader = new SnapshotReader(store.schema, (kind, body) => {
-    frames.push([kind, kind === kinds.head ? { ...(body as Head), format: gates.snapshotBlocks - 1 } : body])
+    frames.push([
+      kind,
+      kind === kinds.head ? { ...(body as Head), format: ruleLevels.snapshotBlocks - 1 } : body,
+    ])
   })
   for (const chunk of store.snapshot()) reader.add(chunk)
   return encodeFrames(frames)

@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process'
 import { globSync, readFileSync } from 'node:fs'
 import { dirname, join, normalize } from 'node:path'
 import { expect, test } from 'vitest'
-import { gates } from '../src/base/format-level.ts'
+import { ruleLevels } from '../src/state/rule-levels.ts'
 
 const root = join(import.meta.dirname, '..')
 const sources = globSync('src/**/*.ts', { cwd: root }).toSorted()
@@ -281,12 +281,16 @@ test('pure folders import nothing from node: but types and a checksum', () => {
   expect(wrong).toEqual([])
 })
 
-test('format levels come from the table of gates, and every gate is used', () => {
-  const others = sources.filter((file) => !/base\/format-level|commands\/core-commands/.test(file))
+test('levels below the floor come from the table of rules, which only the state and the features use', () => {
+  const others = sources.filter((file) => !/base\/format-level|state\/rule-levels/.test(file))
   const literal = /\b(?:level|\w+Level)(?::| =| [<>]=?| ===) [2-9]\b/
   expect(others.filter((file) => literal.test(read(file)))).toEqual([])
-  const used = others.flatMap((file) => [...read(file).matchAll(/\bgates\.(\w+)/g)].map(([, name]) => name))
-  expect(new Set(used)).toEqual(new Set(Object.keys(gates)))
+  const users = others.filter((file) => read(file).includes('/rule-levels.ts'))
+  expect(users.filter((file) => !/^src\/(?:state|features)\//.test(file))).toEqual([])
+  const used = users.flatMap((file) =>
+    [...read(file).matchAll(/\bruleLevels\.(\w+)/g)].map(([, name]) => name),
+  )
+  expect(new Set(used)).toEqual(new Set(Object.keys(ruleLevels)))
 })
 
 test('nothing that an agent loads at startup imports the ASN.1 library', () => {

@@ -8,7 +8,6 @@ import { parseAddress, type Address } from '../../src/base/net/address.ts'
 import type { Credentials } from '../../src/rpc/credentials.ts'
 import * as real from '../../src/rpc/outgoing-stream.ts'
 import { windowBytes } from '../../src/rpc/receive-window.ts'
-import { levelMetadata } from '../../src/rpc/stream-level.ts'
 
 const preface = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n')
 const kinds = { data: 0, headers: 1, reset: 3, settings: 4, ping: 6, goAway: 7, window: 8 } as const
@@ -75,7 +74,6 @@ export class OutgoingStream<Sent, Received> {
       ':path': method.path,
       'content-type': 'application/grpc',
       te: 'trailers',
-      ...levelMetadata,
       ...metadata,
     })
     const window = Buffer.concat([integer(initialWindowSetting, 2), integer(windowBytes, 4)])

@@ -23,8 +23,6 @@ export function debugConfigOf(config: AgentConfig, nodeId: string): DebugFields 
     { NodeID: nodeId, Version: consulVersion, Bootstrap: config.bootstrapExpect === 1 && !config.dev },
     ...declared(fields, config),
     ...features.map(({ debug }) => debug?.(shown) ?? {}),
-    // The name in releases up to 0.5.0.
-    { 'Queries.waitMsUsual': config.queries.defaultWaitMs },
     addresses(shown),
     absent,
   ])

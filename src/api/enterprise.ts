@@ -13,11 +13,11 @@ export const namespacesNamed = ({ headers }: ClassifiedRequest, query: QueryStri
 export function refuseEnterprise(request: ClassifiedRequest, query: QueryString): void {
   const { route, headers } = request
   if (query.empty && !headers['x-consul-namespace'] && !headers['x-consul-partition']) return
-  // The first agent removes the choice of a namespace. An older one passes it on, and may cache the answer
+  // The first agent removes the choice of a namespace. One of Consul passes it on, and may cache the answer
   // as that of `default`.
   const [named] = namespacesNamed(request, query)
   if (named && route.namespaces !== 'shared' && route.namespaces !== 'unless-existing') {
-    const reason = `this request names the namespace ${JSON.stringify(named.slice(0, 80))}, but came through an agent that has no namespaces; update that agent to 0.9.0, or name none`
+    const reason = `this request names the namespace ${JSON.stringify(named.slice(0, 80))}, but came through an agent that has no namespaces, such as Consul; send it to a Proconsul agent, or name none`
     throw failure('namespace.unsupported', { reason })
   }
   const partition = query.first('partition')

@@ -128,6 +128,10 @@ export const conditionTable = {
     'With `bootstrap_snapshot`, the servers serve no data until the backup is restored',
     '[Start them from a backup](recovery.md#losing-all-servers)',
   ),
+  'agents-too-old': action(
+    'Agents older than 0.11.0 are running in this datacenter, or as servers of another. They are not supported beside this release',
+    '[Upgrade](upgrading.md) the agents in the message',
+  ),
   'leader-task-failing': action(
     'A leader task, such as expiring sessions, has been failing for 30 s. It is retried every 5 s, and other tasks continue',
     'Fix the cause in the message, or run `proconsul operator raft transfer-leader`',

@@ -11,7 +11,6 @@ import {
   joinApis,
   logged,
   measured,
-  withExpiryGuard,
   withoutAcl,
   withOwnNode,
   withToken,
@@ -50,7 +49,6 @@ export function agentLayers(
     (next) => logged(next, tools),
     (next) => measured(next, tools),
     (next) => withExplanation(next, servers),
-    withExpiryGuard,
   ]
   // Watches and xDS enter here. From here on, each namespace has its own layers.
   const local: Layers = [

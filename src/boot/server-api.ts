@@ -68,7 +68,6 @@ export function serverApiOpener(parts: Parts): ServerParts<ApiOfAll>['openApi'] 
           ring: provesKey ? network.keyrings.lan : undefined,
           datacenter: config.datacenter,
           domain: config.dns.domain,
-          verifiesServerHostname: () => network.credentials.settings?.verifyServerHostname ?? false,
         }),
     }
   }

@@ -1,5 +1,5 @@
 /** Settings of the Raft group and of autopilot. */
-import { firstLevel, newestLevel } from '../base/format-level.ts'
+import { floorLevel, newestLevel } from '../base/format-level.ts'
 import { rule, setting } from './setting.ts'
 
 const raftMultiplier = setting('performance.raft_multiplier', {
@@ -19,13 +19,21 @@ export const raftSettings = {
     kind: 'number',
     default: () => newestLevel,
     defaultMeans: 'the newest',
-    min: firstLevel,
     max: newestLevel,
     flag: 'format-level',
     value: 'LEVEL',
-    help: 'Format of the Raft log and of snapshots; a lower one allows downgrading to an older release',
-    example: '9',
+    help: `Holds the Raft log and snapshots at this format, at least ${floorLevel}, so that servers can return to the previous release`,
+    example: String(floorLevel),
     reloads: true,
+    convert(level, { problems }, key) {
+      // Ignoring the value would raise the level, which cannot be undone.
+      if (level < floorLevel)
+        problems.push(
+          `${key} cannot be ${level}: this release needs level ${floorLevel}. Remove the setting on 0.11.0, reload each ` +
+            `server, and upgrade when 'proconsul info' shows format_level = ${floorLevel}`,
+        )
+      return level
+    },
   }),
   raftMultiplier,
   receiptsMax: setting('limits.write_receipts', {

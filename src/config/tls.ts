@@ -109,7 +109,7 @@ export function resolveRules(resolver: Resolver, own: TlsBlock, defaults: TlsBlo
   }
 }
 
-/** Consul rejects or honours these values. Earlier releases accepted them, so they keep their meaning. */
+/** Consul rejects or honours these values, but they have no effect here. */
 function warnOfIgnoredValues(resolver: Resolver, own: TlsBlock, defaults: TlsBlock): void {
   const warn = (text: string): void => addOnce(resolver.warnings, text)
   const { tls_cipher_suites: ciphers, tls_min_version: version } = resolver.get(defaults)

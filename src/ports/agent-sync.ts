@@ -32,14 +32,14 @@ export interface TicketRequest {
   readonly node: string
   readonly nodeId: string
   readonly processSecret: string
-  /** The agent has just started, and this is its first ticket. Agents of 0.10.0 do not tell. */
+  /** The agent has just started, and this is its first ticket. */
   readonly isStart?: boolean
 }
 
 export interface IssuedTicket {
   readonly ticket: string
   readonly standing: NodeStanding
-  /** The node's entries were written under another node ID. A leader of 0.7.0 does not tell. */
+  /** The node's entries were written under another node ID. */
   readonly isReplaced?: boolean
   /** On a ticket of `default`: the other namespaces that have the node. A wiped agent has forgotten them. */
   readonly namespaces?: readonly string[]
@@ -51,8 +51,6 @@ export interface Inventory {
   readonly checkIds: readonly string[]
   /** The agent has started with an empty data directory. */
   readonly hasLostData: boolean
-  /** The leader has taken no earlier inventory of this process. */
-  readonly isFirst: boolean
 }
 
 export interface InventoryResult {

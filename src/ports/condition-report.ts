@@ -19,11 +19,11 @@ const messageLengthMax = 512
 /** An alert shows no more. */
 const partLengthMax = 256
 const reporterLengthMax = 1_024
-/** JSON takes at most six bytes for a character. A leader of 0.9.0 refuses a larger report. */
+/** JSON takes at most six bytes for a character. */
 const bodyBytesMax = conditionsMax * (6 * messageLengthMax + 100)
 /** Each of a datacenter's 256 peerings can have four conditions. */
 const peersMax = 4 * 256
-/** Peers get room of their own, because a datacenter with peerings has no server of 0.9.0. */
+/** Peers get room of their own. */
 const withPeersBytesMax = bodyBytesMax + peersMax * (6 * messageLengthMax + 200)
 
 /** Leaves out codes of later releases, and keeps those that need action if there are too many. */

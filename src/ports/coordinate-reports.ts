@@ -2,7 +2,7 @@
 
 /**
  * In a request, it asks the leader to keep the coordinate for its later comparisons. The reply has it if the leader does,
- * and the catalog has a coordinate of that node. A leader of 0.10.0 ignores it.
+ * and the catalog has a coordinate of that node.
  */
 export const keptCoordinateHeader = 'X-Proconsul-Keep-Coordinate'
 

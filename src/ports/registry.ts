@@ -2,7 +2,7 @@
 import type { Author } from '../state/author.ts'
 import type { KeyReport, KeyTask } from '../base/rules/gossip-key.ts'
 import type { Command, CommandResult } from '../state/commands/command.ts'
-import type { Losses } from '../state/snapshot/losses.ts'
+import type {} from '../state/snapshot/losses.ts'
 import type { StateReader } from '../state/reader.ts'
 import type { NodeCoordinate, SessionRecord } from '../state/records.ts'
 import type { NodeCondition, ReportedConditions } from './conditions.ts'
@@ -123,7 +123,6 @@ export interface RestoreOptions {
 
 export interface Restored {
   readonly index: number
-  readonly losses: Readonly<Losses>
 }
 
 /** A gossip pool, for `/v1/operator/keyring`. */

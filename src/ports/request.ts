@@ -178,7 +178,7 @@ export function isBehind({ headers }: ApiReply, index: number): boolean {
 /** If a server's state is older, agents look for a better server. */
 export const outdatedMs = 3_000
 
-/** Asks `/v1/status/leader` for the headers that `isLagging` reads. Only agents send it, and 0.8.0 ignores it. */
+/** Asks `/v1/status/leader` for the headers that `isLagging` reads. Only agents send it. */
 export const probeHeader = 'x-proconsul-probe'
 
 /** Whether a server that has a leader responded from a stale state. Then other servers are probably current. */

@@ -52,10 +52,10 @@ export interface RouteFacts {
   /** Required for every write that servers handle. */
   readonly retry?: RetryPolicy
   /**
-   * The write is `stamped`, but was `after-loss` in release 0.7.0. It gets a stamp only if all servers are
-   * newer, and remains `after-loss` without one.
+   * The caller gets the rejection of a retry, even if an earlier attempt is in doubt. Deployment scripts act on it:
+   * 404 tells them that there is nothing to drain, and 429 to try again.
    */
-  readonly wasAfterLoss?: boolean
+  readonly reportsRejection?: boolean
   /** The reply is a stream that HTTP clients keep open, so it counts as a watch. */
   readonly isEndless?: boolean
   /** The reply is an endless stream whose reader opens it again when it ends, so it can follow its agent to another server. */
@@ -80,8 +80,6 @@ export interface RouteFacts {
   readonly takesResults?: boolean
   /** A path that ends with the pattern refers to everything below it. */
   readonly isAllWithoutName?: boolean
-  /** The write takes `?expire`, which older servers would ignore. */
-  readonly mayExpire?: boolean
   /** The handler needs the address of the client. */
   readonly wantsCallerAddress?: boolean
   /** The handler needs `socketHeader`. */

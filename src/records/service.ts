@@ -98,12 +98,6 @@ export function hasLevel4Fields({ ports, proxy, connect }: Level4Fields): boolea
   return ports !== undefined || proxy !== undefined || connect !== undefined
 }
 
-/** What a cluster below format level 4 can store of a service. It keeps the default port. */
-export function withoutLevel4Fields<T extends Level4Fields>(data: T): Omit<T, keyof Level4Fields> {
-  const { ports: _ports, proxy: _proxy, connect: _connect, ...others } = data
-  return others
-}
-
 /** Below format level 4, `Proxy` and `Connect` of Consul agents are only in `asSent`. Returns `data` if nothing is missing. */
 export function withSentProxy<T extends ServiceData>(data: T): T {
   if (data.asSent === undefined || data.proxy || data.connect) return data

@@ -9,7 +9,6 @@ import {
 import type { CallTarget, ChannelSecurity, OutgoingCredentials } from './credentials.ts'
 import { windowBytes } from './receive-window.ts'
 import { watchTransport, type CallTransport } from './call-transport.ts'
-import { levelMetadata } from './stream-level.ts'
 
 /** For both ends; a server adds its limits in `serverOptions`. */
 export const streamOptions: ChannelOptions = {
@@ -97,7 +96,7 @@ export class OutgoingStream<Sent, Received> {
       method.path,
       method.requestSerialize,
       method.responseDeserialize,
-      Metadata.fromHttp2Headers({ ...levelMetadata, ...metadata, ...this.#transport?.metadata }),
+      Metadata.fromHttp2Headers({ ...metadata, ...this.#transport?.metadata }),
     )
     this.#openTimer = setTimeout(() => this.#end(`no answer within ${openTimeoutMs} ms`), openTimeoutMs)
     this.#call.on('metadata', (metadata: Metadata) => this.#opened(metadata))

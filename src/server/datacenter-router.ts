@@ -6,7 +6,7 @@ import type { Clock } from '../base/clock.ts'
 import { failure } from '../base/failure.ts'
 import { pause } from '../base/pause.ts'
 import type { DatacenterDirectory } from '../agent/membership/datacenter-directory.ts'
-import { Attempts, LinkLost, mayStamp, type AgentLink, type Suspicion } from '../agent/link/index.ts'
+import { Attempts, LinkLost, type AgentLink, type Suspicion } from '../agent/link/index.ts'
 import { type ApiReply, hadNoEffect, isLagging, replyOf } from '../ports/request.ts'
 import {
   clusterHeader,
@@ -75,8 +75,7 @@ export class DatacenterRouter {
     // The first attempt may have been sent on to that datacenter too, which left no receipt here.
     if (request.stamp?.isRetry) return replyOf(failure('raft.stamp-refused'))
     const routed = { ...request, headers: this.#headersFor(request), stamp: undefined }
-    const isStamped = mayStamp(request, { alive: () => clusters.flatMap(({ servers }) => servers) })
-    const attempts = new Attempts(routed, isStamped ? this.#commits.get(datacenter) : undefined)
+    const attempts = new Attempts(routed, this.#commits.get(datacenter))
     const routing = { datacenter, request: routed, attempts }
     for (const { id, servers } of clusters) {
       const reply = await this.#ask(servers, routing)

@@ -7,7 +7,7 @@ import { failure } from '../base/failure.ts'
 import { smallBodyBytesMax } from '../base/system/held-requests.ts'
 import { memory } from '../base/system/memory.ts'
 import type { RaftServer, RaftStatus } from '../raft/index.ts'
-import { Attempts, LinkLost, mayStamp, type AgentLink, type ForwardingHealth } from '../agent/link/index.ts'
+import { Attempts, LinkLost, type AgentLink, type ForwardingHealth } from '../agent/link/index.ts'
 import {
   type ApiReply,
   canTryAnotherServer,
@@ -53,7 +53,7 @@ export function serverHandler(parts: HandlerParts, settings: { readonly holdMs: 
     if (reply && (!canTryAnotherServer(request, reply) || request.cancellation.cancelled)) return reply
     const deadlineMs = (reply && wasWithLeader(reply) ? clock.nowMs() : beganMs) + settings.holdMs
     if (reply && clock.nowMs() >= deadlineMs && raft.status().term === term) return reply
-    const attempts = new Attempts(request, mayStamp(request, parts.servers) ? parts.commit() : undefined)
+    const attempts = new Attempts(request, parts.commit())
     const delivery = { request, attempts, deadlineMs, holdMs: settings.holdMs, hasReply: false }
     const last = await deliver(parts, delivery)
     if (request.route.isWrite && !delivery.hasReply && (isInDoubt(last) || hadNoEffect(last)))

@@ -1,6 +1,5 @@
 import type { Stores } from '../state/namespaces/stores.ts'
 import { envelopeOf } from '../state/namespaces/envelope.ts'
-import { gates } from '../base/format-level.ts'
 import { memory } from '../base/system/memory.ts'
 import {
   authorOf,
@@ -54,7 +53,7 @@ export function stateMachine(
   }
 }
 
-type EntryTarget = Pick<StateReader, 'versionLimits' | 'formatLevel' | 'schema' | 'envelope'>
+type EntryTarget = Pick<StateReader, 'versionLimits' | 'schema' | 'envelope'>
 
 /** Encodes a command as a log entry that can change only this state. */
 export function entryOf(command: Command, state: EntryTarget, author?: Author, stamp?: EntryStamp): Buffer {
@@ -62,18 +61,15 @@ export function entryOf(command: Command, state: EntryTarget, author?: Author, s
   return state.envelope ? Buffer.concat([state.envelope, entry]) : entry
 }
 
-/** It includes the time from format level 4, and before that if the state retains key versions. */
 function bareEntryOf(
   command: Command,
-  { versionLimits, formatLevel, schema }: EntryTarget,
+  { versionLimits, schema }: EntryTarget,
   author?: Author,
   stamp?: EntryStamp,
 ): Buffer {
-  const isTimed = formatLevel >= gates.entryTimes || versionLimits.perKey > 0
-  const writtenAt = isTimed ? Math.floor(Date.now() / 1_000) : undefined
-  const entry = encodeCommand(command, writtenAt, formatLevel, schema, stamp)
-  if (author === undefined || formatLevel < gates.authors) return entry
+  const entry = encodeCommand(command, Math.floor(Date.now() / 1_000), schema, stamp)
+  if (author === undefined) return entry
+  // Only their versions keep the author of keys.
   const isAboutKeys = command.type.startsWith('kv-') || command.type === 'transaction'
-  const keepsAuthor = versionLimits.perKey > 0 || (formatLevel >= gates.featureAuthors && !isAboutKeys)
-  return keepsAuthor ? withAuthor(entry, author) : entry
+  return isAboutKeys && versionLimits.perKey === 0 ? entry : withAuthor(entry, author)
 }

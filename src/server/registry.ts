@@ -248,7 +248,7 @@ export class ServerRegistry implements Registry {
     const clock = this.#clock
     const beganMs = clock.nowMs()
     fence?.()
-    levels.require(state.schema.levelFor(command))
+    levels.require(state.schema.levelOf(command.type))
     // A retry needs a receipt, which keeps the first attempt from taking effect later.
     const unchanged = guard?.isRetry ? undefined : unchangedAt({ raft, state }, command, this.#holdMs)
     const at = unchanged && (await unchanged)
@@ -322,7 +322,7 @@ export class ServerRegistry implements Registry {
     this.runningRestores.add(adoption)
     const forget = (): void => void this.runningRestores.delete(adoption)
     this.#restored = restored.then(forget, forget)
-    return { index: await restored, losses: adoption.losses }
+    return { index: await restored }
   }
 
   conditions(): readonly NodeCondition[] {

@@ -13,6 +13,7 @@ import type { BootstrapSnapshot } from './bootstrap-snapshot/bootstrap-snapshot.
 import { DatacenterRouter } from './datacenter-router.ts'
 import { serverHandler } from './handler.ts'
 import type { Agreement } from './raft-group/agreement/agreement.ts'
+import type { LevelFloor } from './raft-group/level-floor.ts'
 import { Reachability } from './reachability.ts'
 import { withinRates } from './request-rates.ts'
 import { untilCaughtUp } from './until-caught-up.ts'
@@ -64,6 +65,7 @@ interface RequestParts extends StampParts {
   readonly raft: RaftServer
   readonly router: DatacenterRouter
   readonly snapshot: Pick<BootstrapSnapshot, 'refuseUntilRestored'>
+  readonly floor: Pick<LevelFloor, 'untilReached'>
   readonly isCaughtUp: () => boolean
   readonly agreement: Pick<Agreement, 'refuseForOtherCluster'>
 }
@@ -81,7 +83,7 @@ export type ServerLayers = Readonly<
 >
 
 export function createLayers(parts: RequestParts): ServerLayers {
-  const { limits, raft, router, snapshot, agreement, isCaughtUp } = parts
+  const { limits, raft, router, snapshot, floor, agreement, isCaughtUp } = parts
   const { holdMs } = parts.config
   const { clock, log, metrics } = parts.tools
   const { link, servers } = parts.network
@@ -95,7 +97,11 @@ export function createLayers(parts: RequestParts): ServerLayers {
       withinRates(next, { clock, log, metrics, requests: () => limits().requests, leads }),
     refuseForOtherCluster: agreement.refuseForOtherCluster,
     untilCaughtUp: (next) => untilCaughtUp(next, { raft, link, servers, clock, isCaughtUp }, holdMs),
-    toLeader: (next) => serverHandler({ ...forwarding, api: snapshot.refuseUntilRestored(next) }, { holdMs }),
+    toLeader: (next) =>
+      serverHandler(
+        { ...forwarding, api: floor.untilReached(snapshot.refuseUntilRestored(next)) },
+        { holdMs },
+      ),
     atMostOnce: (next) => new AtMostOnce(next, parts, holdMs).handle,
   }
 }

@@ -17,7 +17,6 @@ import type { Registry } from '../ports/registry.ts'
 import type { ApiRequest } from '../ports/request.ts'
 import type { ClassifiedHandler, ClassifiedRequest, Layer } from '../ports/route.ts'
 import type { Tools } from '../ports/tools.ts'
-import type { RaftServer } from '../raft/index.ts'
 import { agentMessages, serverOptions } from '../rpc/incoming/server-options.ts'
 import { StateStore, type Table } from '../state/index.ts'
 import { BootstrapSnapshot } from './bootstrap-snapshot/bootstrap-snapshot.ts'
@@ -102,7 +101,7 @@ async function open<Api extends ServerApi>(
   const receipts = new Receipts(config.receiptsMax)
   const group = await openGroup({ ...parts, grpc, state, stores, receipts }, shutdown)
   const { raft } = group
-  const snapshot = bootstrapSnapshot(parts, { raft, state, log })
+  const snapshot = bootstrapSnapshot(parts, { state, log })
   /** Whether this server may answer from its own state. */
   const isCaughtUp = (): boolean => raft.isCaughtUp() && !snapshot.isAwaited()
   const router = openRouter({ config, tools, network, elsewhere, state, isCaughtUp }, shutdown)
@@ -165,7 +164,7 @@ function addConditions(
 
 function bootstrapSnapshot(
   { config, network, resources, tools, readSnapshot: read }: Omit<ServerParts<ServerApi>, 'openApi'>,
-  own: { readonly raft: RaftServer; readonly state: StateStore; readonly log: Logger },
+  own: { readonly state: StateStore; readonly log: Logger },
 ): BootstrapSnapshot {
   const settings = { paths: config.bootstrapSnapshot, hasAccessControl: config.acl.enabled }
   const snapshot = new BootstrapSnapshot({

@@ -13,6 +13,7 @@ import type { ApiHandler } from '../ports/request.ts'
 import type { Tools } from '../ports/tools.ts'
 import { metadataTopic, type StateReader } from '../state/index.ts'
 import type { BootstrapSnapshot } from './bootstrap-snapshot/bootstrap-snapshot.ts'
+import { agentsTooOld } from './conditions/old-agents.ts'
 import { coreLeaderTasks, whileLeader, type LeaderParts } from './leader/leader.ts'
 import { TaskLoop, type Repeat } from './leader/task-loop.ts'
 import { WriteBudget } from './leader/write-budget.ts'
@@ -71,7 +72,7 @@ export function startTasks(parts: TaskParts, features: readonly ServerTasks[]): 
   const { config, registry, snapshot, pools, joiners, ask } = parts
   const { clock, log } = parts.tools
   const { link, servers } = parts.network
-  const { raft, levels, autopilot, clocks, agreement } = parts.group
+  const { raft, levels, oldServers, autopilot, clocks, agreement } = parts.group
   const { datacenter, bootstrapExpect, raftMultiplier } = config
   const { lan: pool, wan } = pools
   const ownPool = withOwnMembers(pool, agreement)
@@ -80,6 +81,7 @@ export function startTasks(parts: TaskParts, features: readonly ServerTasks[]): 
   const { reportedConditions: reported } = registry
   parts.conditions.add(() => [
     ...loop.conditions(),
+    ...agentsTooOld(pools),
     ...outdatedHealth(ownPool, reported.groups(), parts.refused.nodes()),
   ])
   const repair = new GossipRepair({ raft, servers, pool, clock, joiner: joiners.lan })
@@ -110,9 +112,10 @@ export function startTasks(parts: TaskParts, features: readonly ServerTasks[]): 
     publishCluster(registry.state, pools),
     publishAgreement(agreement, pool),
     levels.follow(),
+    oldServers.start(raft, pool),
     repair.start(),
     ...features.map((feature) => feature.whileServer?.({ pool, wan, ask })),
-    whileLeader(raft, [
+    whileLeader(raft, registry.state, [
       () => autopilot.start(),
       () => reported.start(pool),
       snapshot.before(leaderTasks, registry),

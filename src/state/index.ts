@@ -11,7 +11,6 @@ export {
   withAuthor,
   type EntryStamp,
 } from './commands/command-codec.ts'
-export { levelOf } from './commands/core-commands.ts'
 export { formatLevelTopic, lockDelaysTopic, metadataTopic } from './topics.ts'
 export type * from './access.ts'
 export type * from './commands/command.ts'

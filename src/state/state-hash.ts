@@ -9,7 +9,7 @@ export class StateHash {
   #a = 0x2545f491
   #b = 0x4f6cdd1d
 
-  /** Set from `gates.comparableHash` on. */
+  /** Set from `ruleLevels.comparableHash` on. */
   ignoresOrder = false
 
   /** Takes anything that JSON can represent. */

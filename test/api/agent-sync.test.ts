@@ -12,7 +12,7 @@ import { aclWorld, management } from '../support/acl-world.ts'
 import { classified } from '../support/routes.ts'
 
 const node = aNode({ id: '33333333-3333-4333-8333-333333333333' })
-const nothing = { serviceIds: [], checkIds: [], hasLostData: false, isFirst: false }
+const nothing = { serviceIds: [], checkIds: [], hasLostData: false }
 const web = (...tags: string[]): CatalogChange => ({
   kind: 'register',
   service: aService('web', { tags, enableTagOverride: true }),
@@ -74,18 +74,14 @@ test('no request with an earlier ticket has an effect', async () => {
   expect(stored()).toMatchObject({ tags: ['first'], isOwned: true })
 })
 
-test.each([
-  { level: 5, owned: [undefined, undefined] },
-  { level: 6, owned: [true, undefined] },
-])('only a write with a ticket marks its entry, from format level 6: $level', async ({ level, owned }) => {
-  const { world, agent } = await synced(level)
+test('only a write with a ticket marks its entry', async () => {
+  const { world, agent } = await synced()
   await agent.write(
     { change: { kind: 'register', service: aService('db'), checks: [] }, token: '' },
     undefined,
   )
-  expect(['web', 'db'].map((id) => world.registry.state.catalog.service(node.name, id)?.isOwned)).toEqual(
-    owned,
-  )
+  const { catalog } = world.registry.state
+  expect(['web', 'db'].map((id) => catalog.service(node.name, id)?.isOwned)).toEqual([true, undefined])
 })
 
 test.each([5, 6])('at level %i, a write keeps the stored tags only if it asks for that', async (level) => {
@@ -108,14 +104,14 @@ test('a token that may only read the node gets no ticket, and its inventory remo
   expect(stored()).toBeUndefined()
 })
 
-test.each([true, false])('the leader gets the inventory as it was sent (%#)', async (isFirst) => {
+test.each([true, false])('the leader gets the inventory as it was sent (%#)', async (hasLostData) => {
   const { world, agent, ticket } = await synced()
   const taken: Inventory[] = []
   world.registry.agentSync.takeInventory = async (_node, _ticket, each) => (
     taken.push(each),
     { ticket, hasRemoved: false }
   )
-  const inventory = { serviceIds: ['web'], checkIds: ['disk'], hasLostData: !isFirst, isFirst }
+  const inventory = { serviceIds: ['web'], checkIds: ['disk'], hasLostData }
   await agent.sendInventory(inventory, ticket)
   expect(taken).toEqual([inventory])
 })

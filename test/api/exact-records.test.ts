@@ -110,10 +110,9 @@ test('the order in which Go sends the entries of a map makes no difference', asy
   expect(await readBack()).toEqual(before)
 })
 
-test('usual records need neither more memory nor a newer format level', async () => {
+test('usual records need no more memory', async () => {
   const { registry } = (world = registryWorld())
-  await register({ Meta: { 'consul-network-segment': '' } }, { Tags: null, Proxy: unsetProxy, Connect: {} })
-  await register({}, { ID: 'db', Service: 'db', Tags: [] })
+  await register({ Meta: { 'consul-network-segment': '' } }, { Tags: null, Proxy: unsetProxy, Connect: { Native: false } })
   const { services = [] } = registry.state.node('n1').run().value ?? {}
   expect(services.filter((service) => 'asSent' in service)).toEqual([])
 })

@@ -1,5 +1,6 @@
 /** Versions of keys name the token that wrote them. */
 import { expect, test } from 'vitest'
+import { floorLevel } from '../../src/base/format-level.ts'
 import { entryOf, stateMachine } from '../../src/server/machine.ts'
 import { authorFrom } from '../../src/state/author.ts'
 import type { Command, StateStore } from '../../src/state/index.ts'
@@ -68,36 +69,23 @@ test('without access control, a version has no author', async () => {
 
 const author = authorFrom('id', 'ü'.repeat(5_000))
 
-function writtenAtLevel(level: number): StateStore {
+function written(): StateStore {
   const store = newStore()
   const put: Command = { type: 'kv-set', key: 'a', value: Buffer.from('1'), flags: 0, cas: undefined }
-  const commands: Command[] = [{ type: 'raise-format-level', level }, keepVersions, put]
+  const commands: Command[] = [{ type: 'raise-format-level', level: floorLevel }, keepVersions, put]
   for (const [at, command] of commands.entries())
     stateMachine(store).apply(at + 2, entryOf(command, store, author))
   return store
 }
 
-test('the log has the author from format level 4, with at most 200 characters of the description', () => {
-  const [below, from] = [3, 4].map((level) => writtenAtLevel(level).kvVersions('a').run().value[0])
-  expect([below?.author, from?.author]).toEqual([undefined, `id\n${'ü'.repeat(199)}…`])
+test('the log has the author, with at most 200 characters of the description', () => {
+  expect(written().kvVersions('a').run().value[0]?.author).toBe(`id\n${'ü'.repeat(199)}…`)
 })
 
-test.each([
-  [4, author],
-  [3, undefined],
-])(
-  'a cluster with format level %i restores the authors that all its servers understand',
-  (level, expected) => {
-    const target = writtenAtLevel(level)
-    const [adoption, restoring] = [target.adoption(10), target.restore('log')]
-    for (const chunk of writtenAtLevel(4).snapshot())
-      for (const each of adoption.add(chunk)) restoring.add(each)
-    restoring.finish(11)
-    expect(
-      target
-        .kvVersions('a')
-        .run()
-        .value.map((version) => version.author),
-    ).toEqual([expected])
-  },
-)
+test('a restore keeps the authors', () => {
+  const target = written()
+  const [adoption, restoring] = [target.adoption(10), target.restore('log')]
+  for (const chunk of written().snapshot()) for (const each of adoption.add(chunk)) restoring.add(each)
+  restoring.finish(11)
+  expect(target.kvVersions('a').run().value).toMatchObject([{ author }])
+})

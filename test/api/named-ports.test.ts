@@ -7,7 +7,6 @@ import { readService } from '../../src/consul-json/service.ts'
 import { decodeCommand, encodeCommand, type Command } from '../../src/state/index.ts'
 import { addressesIn, dnsWorld } from '../dns/dns-world.ts'
 import { ask, registryWorld } from '../support/api-world.ts'
-import { newStore } from '../support/new-store.ts'
 
 const Ports = [
   { Name: 'gRPC', Port: 9090, Default: false },
@@ -102,7 +101,7 @@ test('addresses for a port are those of the instances that have it', async () =>
   expect(addressesIn(reply)).toEqual(['10.0.0.1'])
 })
 
-test('commands with named ports have numbers of their own, which need level 4', () => {
+test('commands with named ports have numbers of their own', () => {
   const host = { id: '', name: 'n1', address: '10.0.0.1', taggedAddresses: undefined, meta: undefined }
   const commands: readonly Command[] = [
     { type: 'register', node: host, skipNodeUpdate: false, service: withPorts, checks: [] },
@@ -111,25 +110,9 @@ test('commands with named ports have numbers of their own, which need level 4', 
       operations: [{ on: 'service', verb: 'set', node: 'n1', service: withPorts, index: 0 }],
     },
   ]
-  const entries = commands.map((command) => encodeCommand(command, undefined, 4))
+  const entries = commands.map((command) => encodeCommand(command))
   expect(entries.map((bytes) => bytes[0])).toEqual([83, 84])
   expect(entries.map((bytes) => decodeCommand(bytes))).toEqual(commands)
-  expect(commands.map((command) => newStore().schema.levelFor(command))).toEqual([4, 4])
-})
-
-test.each([
-  [4, withPorts.ports],
-  [3, undefined],
-])('a restore at format level %i keeps what the cluster can store', async (level, ports) => {
-  const { state } = (await filled()).registry
-  const target = newStore()
-  target.apply(2, { type: 'raise-format-level', level })
-  const [adoption, restore] = [target.adoption(100), target.restore('log')]
-  for (const chunk of state.snapshot()) for (const adopted of adoption.add(chunk)) restore.add(adopted)
-  restore.finish(101)
-  const { port, ports: restored } = target.catalog.service('n1', 'api')!
-  expect([port, restored]).toEqual([8080, ports])
-  expect(adoption.losses['named ports of instances']).toBe(ports ? undefined : 1)
 })
 
 test('snapshots for Consul have both fields, and no Ports for other services', () => {

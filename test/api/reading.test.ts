@@ -8,8 +8,8 @@ async function settle(): Promise<void> {
   for (let turn = 0; turn < 10; turn++) await new Promise((resolve) => setImmediate(resolve))
 }
 
-const fromOlderAgent =
-  'this request names the namespace "x", but came through an agent that has no namespaces; update that agent to 0.9.0, or name none'
+const fromConsul =
+  'this request names the namespace "x", but came through an agent that has no namespaces, such as Consul; send it to a Proconsul agent, or name none'
 
 test.each([
   ['GET /v1/kv/a?index=x', 400, 'Invalid index'],
@@ -20,7 +20,7 @@ test.each([
   ['GET /v1/kv/a?cached&consistent', 400, 'Cannot specify ?cached with ?consistent, conflicting semantics.'],
   ['GET /v1/kv/a?max_stale=x', 400, 'Invalid max_stale value "x"'],
   ['GET /v1/kv/a?dc=x', 500, 'No path to datacenter'],
-  ['GET /v1/kv/a?ns=x', 400, fromOlderAgent],
+  ['GET /v1/kv/a?ns=x', 400, fromConsul],
   [
     'GET /v1/kv/a?partition=x',
     400,
@@ -28,7 +28,7 @@ test.each([
   ],
   ['GET /v1/kv/a?ns=', 404, ''],
   ['GET /v1/status/leader?ns=x', 200, '"127.0.0.1:8300"'],
-  ['GET /v1/query?ns=x', 400, fromOlderAgent],
+  ['GET /v1/query?ns=x', 400, fromConsul],
   ['GET /v1/query?ns=default', 200, '[]'],
   [
     'GET /v1/kv/a?max_stale=1s&consistent',

@@ -88,7 +88,7 @@ test('a client receives the current state, then each put and delete with the pre
 
 test('without recurse it is about one key', async () => {
   const reader = await open('kv/a')
-  expect(await reader.take(2)).toEqual(['reset  @0', `ready  @${testNamespace ? 1 : 0}`])
+  expect(await reader.take(2)).toEqual(['reset  @0', 'ready  @2'])
   apply(put('ab'), put('a'))
   expect(await reader.take(1)).toEqual(['put a @12'])
 })

@@ -114,17 +114,6 @@ test('with -format=consul, the archive has the format of Consul, which we read t
   })
 })
 
-test('a restore says what the format level of the cluster has left out', async () => {
-  await snapshot('save', file('new.snap'))
-  const headers = { 'X-Proconsul-Omitted': 'named ports of instances: 2' }
-  interruptions.push({ status: 200, headers, body: Buffer.alloc(0) })
-  expect(await snapshot('restore', file('new.snap'))).toEqual({
-    code: 0,
-    stdout: 'Restored snapshot\n',
-    stderr: expect.stringContaining('too low for some records (named ports of instances: 2)'),
-  })
-})
-
 test('inspect counts records and bytes, and keys by the first parts of their names', async () => {
   await snapshot('save', file('i.snap'))
   const { stdout } = await snapshot('inspect', '-kvdetails', file('i.snap'))

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest'
+import { newestLevel } from '../../src/base/format-level.ts'
 import { hostReadingsKey, schemaKey, type AgentConfig } from '../../src/config/config.ts'
 import type { Host } from '../../src/config/host.ts'
 import { loadConfig } from '../../src/config/load.ts'
@@ -232,7 +233,7 @@ describe('flags', () => {
       '-rejoin -log-level=ERR -log-json -pid-file=/p',
       { rejoinAfterLeave: true, logLevel: 'error', logJson: true, pidFile: '/p' },
     ],
-    ['-raft-multiplier=5 -disable-host-node-id -format-level=1', { raftMultiplier: 5, formatLevel: 1 }],
+    ['-raft-multiplier=5 -disable-host-node-id -format-level=10', { raftMultiplier: 5, formatLevel: 10 }],
   ])('%s is honoured', (line, expected) => {
     const { config, problems, warnings } = load(`${client} ${line}`)
     expect({ problems, warnings }).toEqual({ problems: [], warnings: [] })
@@ -354,7 +355,13 @@ describe('problems', () => {
     [`${client} -bind=bogus`, ['bind_addr: invalid ip address: bogus']],
     [`${client} -bind=unix:///x`, ['bind_addr cannot be a unix socket']],
     [`${client} -advertise=0.0.0.0`, ['Advertise address cannot be 0.0.0.0, :: or [::]']],
-    [`${client} -format-level=11`, ['format_level cannot be 11. Must be between 1 and 10']],
+    [`${client} -format-level=99`, [`format_level cannot be 99. Must be at most ${newestLevel}`]],
+    [
+      `${client} -format-level=9`,
+      [
+        "format_level cannot be 9: this release needs level 10. Remove the setting on 0.11.0, reload each server, and upgrade when 'proconsul info' shows format_level = 10",
+      ],
+    ],
     [`${client} -raft-multiplier=11`, ['performance.raft_multiplier cannot be 11. Must be between 1 and 10']],
     [`${client} -http-port=65536`, ['ports.http cannot be 65536. Must be between -1 and 65535']],
     [`${client} -bind=127.0.0.1 -http-port=8300`, ['HTTP address 127.0.0.1:8300 already configured for RPC']],

@@ -3,20 +3,6 @@ import type { Mutation } from './table.ts'
 /** Bugs in the storage of the log. */
 export const storeMutations: readonly Mutation[] = [
   {
-    rule: 'truncation removes the entry that it names',
-    file: 'src/raft/store/level-log.ts',
-    find: '.filter(({ index }) => index < from)',
-    replace: '.filter(({ index }) => index <= from)',
-    test: 'test/raft/store/level-log.test.ts',
-  },
-  {
-    rule: 'acknowledged writes are synced',
-    file: 'src/raft/store/level-log.ts',
-    find: '{ sync: true }',
-    replace: '{ sync: false }',
-    test: 'test/raft/crash/crash.test.ts',
-  },
-  {
     rule: 'a log that is shorter than it was is refused',
     file: 'src/raft/store/level-log.ts',
     find: 'if (before.index === written) return newest',

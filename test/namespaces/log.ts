@@ -1,5 +1,4 @@
 /** The stores of one server, behind the real encoding of log entries. */
-import { gates } from '../../src/base/format-level.ts'
 import { adoptionOfAll } from '../../src/state/namespaces/adoption.ts'
 import { Stores } from '../../src/state/namespaces/stores.ts'
 import { entryOf, stateMachine } from '../../src/server/machine.ts'
@@ -27,7 +26,7 @@ export class Log {
   position = 1
 
   constructor(...names: string[]) {
-    this.write('default', { type: 'raise-format-level', level: gates.namespaces })
+    this.write('default', { type: 'raise-format-level', level: 8 })
     for (const name of names) this.write('default', creation(name))
   }
 

@@ -1,15 +1,14 @@
 import { expect, test } from 'vitest'
-import { gates } from '../../src/base/format-level.ts'
+import { floorLevel } from '../../src/base/format-level.ts'
 import { putCommandOf } from '../../src/namespaces/api/json.ts'
 import { isProductionIn } from '../../src/state/namespaces/table.ts'
-import { entryOf } from '../../src/server/machine.ts'
 import { ask, registryWorld } from '../support/api-world.ts'
-import { creation, Log } from './log.ts'
+import { Log } from './log.ts'
 
-const raise = { type: 'raise-format-level', level: gates.productionMark } as const
+const raise = { type: 'raise-format-level', level: floorLevel } as const
 
-const marking = (Production: boolean | undefined, level: number = gates.productionMark) =>
-  putCommandOf(Buffer.from(JSON.stringify({ Name: 'prod', Production })), '', level)
+const marking = (Production: boolean | undefined) =>
+  putCommandOf(Buffer.from(JSON.stringify({ Name: 'prod', Production })), '')
 
 function markedLog(): Log {
   const log = new Log('dev', 'prod')
@@ -50,18 +49,11 @@ test.each(['DELETE /v1/namespace/prod', 'DELETE /v1/namespace/prod?force'])(
   },
 )
 
-test('at level 8, a mark needs a higher level, and neither entries nor snapshots have its key', () => {
+test('an unmarked namespace lacks the key of the mark, as in older snapshots', () => {
   const log = new Log()
-  const { root, schema } = log.stores
-  expect(schema.levelFor(marking(true, 8))).toBe(9)
-  for (const command of [marking(undefined, 8), marking(false, 8)]) {
-    expect(schema.levelFor(command)).toBe(8)
-    expect(entryOf(command, root)).toEqual(entryOf(creation('prod'), root))
-    log.write('default', command)
-  }
+  for (const mark of [undefined, false]) log.write('default', marking(mark))
   expect(log.snapshot().includes('isProduction')).toBe(false)
   expect(markedLog().snapshot().includes('isProduction')).toBe(true)
-  expect(() => log.adopt(markedLog().snapshot())).toThrow('records of format level 9')
 })
 
 test('a restore follows its backup, and names the marked namespaces that it would remove', () => {

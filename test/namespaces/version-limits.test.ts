@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { expect, onTestFinished, test } from 'vitest'
-import { gates } from '../../src/base/format-level.ts'
+import { floorLevel } from '../../src/base/format-level.ts'
 import { inPasses } from '../../src/server/leader/passes.ts'
 import { limitVersions } from '../../src/server/leader/version-limits.ts'
 import type { Command, CommandResult } from '../../src/state/index.ts'
@@ -10,7 +10,7 @@ import { repeatOn } from '../support/task-loop.ts'
 import { creation, Log, setKey } from './log.ts'
 
 const MiB = 2 ** 20
-const level = gates.namespaceVersionBytes
+const level = floorLevel
 const limit = (maxBytes: number): Command => ({ ...creation('dev'), maxBytes }) as Command
 const raise = (to: number): Command => ({ type: 'raise-format-level', level: to })
 
@@ -44,8 +44,7 @@ function overwrite(log: Log, name: string): void {
 
 test.each([
   ['without a limit', [raise(level)], 8],
-  ['with a limit, below the level', [limit(MiB)], 8],
-  ['with a limit, once the level rises', [limit(MiB), raise(level)], 0.5],
+  ['with a limit in older data', [limit(MiB), raise(level)], 0.5],
   ['with a new limit', [raise(level), limit(MiB)], 0.5],
   ['with a raised limit', [raise(level), limit(MiB), limit(4 * MiB)], 2],
   ['with a removed limit', [raise(level), limit(MiB), limit(0)], 8],

@@ -5,7 +5,7 @@ import { expect, test } from 'vitest'
 import { coreCommands } from '../../src/state/commands/core-commands.ts'
 import type { Command } from '../../src/state/index.ts'
 import { releasesSince } from './recorded.ts'
-import { replay, type RecordedLog } from './replay.ts'
+import { replay, unwritten, type RecordedLog } from './replay.ts'
 import { ifFull } from '../support/full.ts'
 import { newStore } from '../support/new-store.ts'
 import { lastReleaseLevel } from '../support/old-release.ts'
@@ -24,7 +24,12 @@ test.each(['0.3.0', '0.4.0', ...ifFull('0.5.0'), '0.6.0', '0.7.0', '0.8.0', '0.9
     const recorded = logOf(release)
     const observations = await replay(recorded.entries)
     // The first difference causes all later ones.
-    for (const [at, expected] of recorded.observations.entries()) expect(observations[at]).toBe(expected)
+    for (const [at, expected] of recorded.observations.entries()) {
+      const gap = observations[at]?.indexOf(unwritten) ?? -1
+      const comparable =
+        gap < 0 ? expected : expected.slice(0, gap) + unwritten + expected.slice(gap + unwritten.length)
+      expect(observations[at]).toBe(comparable)
+    }
     expect(observations).toHaveLength(recorded.observations.length)
   },
 )

@@ -164,13 +164,7 @@ const entries = plan.map((step, at) => {
   const writtenAt = store.formatLevel < 4 ? undefined : 1_700_000_000 + 7 * at
   const stamp = { key: `${at}`.padStart(16, '\u00FF'), recordId: at % 4 === 0 ? 'prüfer' : '' }
   const isStamped = store.formatLevel >= 6 && at % 2 === 0
-  const plain = encodeCommand(
-    command,
-    writtenAt,
-    store.formatLevel,
-    store.schema,
-    isStamped ? stamp : undefined,
-  )
+  const plain = encodeCommand(command, writtenAt, store.schema, isStamped ? stamp : undefined)
   const entry: Buffer = writtenAt && at % 3 === 0 ? withAuthor(plain, 'id-1\nan operator') : plain
   const { envelope } = store
   stores.apply(at + 2, decodeCommand(entry, store.schema), writtenAt, authorOf(entry), envelope)

@@ -3,6 +3,7 @@ import { hash } from 'node:crypto'
 import { inOurFormat } from '../../src/archive/consul-state.ts'
 import { inConsulFormat } from '../../src/archive/consul/index.ts'
 import { listRecords } from '../../src/archive/list-records.ts'
+import { floorLevel } from '../../src/base/format-level.ts'
 import { adoptionOfAll } from '../../src/state/namespaces/adoption.ts'
 import { envelopeOf } from '../../src/state/namespaces/envelope.ts'
 import { Stores } from '../../src/state/namespaces/stores.ts'
@@ -18,6 +19,10 @@ export interface RecordedLog {
 const snapshotEvery = 25
 /** The store goes on from its own snapshot, so that later entries also test the restore. */
 const restoreEvery = 200
+
+/** Stands for a digest of what only an older release wrote: an entry below the floor, or a restore there. */
+export const unwritten = '-'.repeat(12)
+const isWritten = ({ formatLevel }: Stores): boolean => formatLevel >= floorLevel
 
 const digest = (data: string | Buffer): string => hash('sha256', data, 'base64').slice(0, 12)
 const jsonOf = (value: unknown): string =>
@@ -41,7 +46,9 @@ export async function replay(entries: readonly string[]): Promise<readonly strin
     const envelope = envelopeOf(data)
     const entry = data.subarray(envelope?.length)
     const [command, writtenAt] = [decodeCommand(entry, store.schema), timeOf(entry)]
-    const bytes = digest(encodeCommand(command, writtenAt, store.formatLevel, store.schema, stampOf(entry)))
+    const bytes = isWritten(store)
+      ? digest(encodeCommand(command, writtenAt, store.schema, stampOf(entry)))
+      : unwritten
     const result = store.apply(index, command, writtenAt, authorOf(entry), envelope)
     const outcome = 'outcome' in result ? digest(jsonOf(result)) : jsonOf(result)
     observations.push(`${index} ${command.type}: bytes ${bytes}, result ${outcome}, hash ${store.hash()}`)
@@ -49,7 +56,7 @@ export async function replay(entries: readonly string[]): Promise<readonly strin
     if (index % snapshotEvery !== 0) continue
     const snapshot = Buffer.concat([...store.snapshot()])
     for (const [name, content] of Object.entries(await formsOf(snapshot, store))) {
-      observations.push(`${index} ${name}: ${digest(content)}`)
+      observations.push(`${index} ${name}: ${content === undefined ? unwritten : digest(content)}`)
     }
     if (index % restoreEvery !== 0) continue
     const restore = store.restore()
@@ -59,11 +66,14 @@ export async function replay(entries: readonly string[]): Promise<readonly strin
   return observations
 }
 
-async function formsOf(snapshot: Buffer, stores: Stores): Promise<Record<string, string | Buffer>> {
+async function formsOf(
+  snapshot: Buffer,
+  stores: Stores,
+): Promise<Record<string, string | Buffer | undefined>> {
   const listed = await collect(listRecords(allTables, streamOf(snapshot)))
   const ours = {
     snapshot,
-    adopted: Buffer.concat([...adoptionOfAll(stores, 10, {}).add(snapshot)]),
+    adopted: isWritten(stores) ? Buffer.concat([...adoptionOfAll(stores, 10, {}).add(snapshot)]) : undefined,
     decoded: listed.map((record) => `${record.type} ${record.json()}`).join('\n'),
   }
   // Consul's format has no namespaces.

@@ -1,16 +1,13 @@
 /** Keys that expire: the API, the state and the leader's timers together. */
 import { expect, onTestFinished, test } from 'vitest'
-import { withExpiryGuard } from '../../src/api/index.ts'
 import { silentLogger as log } from '../../src/base/logger.ts'
 import { expireKeys, KeyDeadlines } from '../../src/server/leader/key-expiry.ts'
 import { kvTopic } from '../../src/state/topics.ts'
 import { ask, registryWorld } from '../support/api-world.ts'
-import { newStore } from '../support/new-store.ts'
 import { repeatOn } from '../support/task-loop.ts'
 
 function leaderWorld() {
   const { api, registry, clock } = registryWorld()
-  registry.apply({ type: 'raise-format-level', level: 4 })
   registry.apply({ type: 'limit-key-versions', limits: { perKey: 20, bytes: 1_000_000 } })
   let stop = repeatOn(registry.state, clock, log)(expireKeys({ registry, clock }))
   onTestFinished(() => stop())
@@ -19,7 +16,7 @@ function leaderWorld() {
     api,
     registry,
     state,
-    put: (target: string, body = 'x') => ask(withExpiryGuard(api), `PUT /v1/kv/${target}`, { body }),
+    put: (target: string, body = 'x') => ask(api, `PUT /v1/kv/${target}`, { body }),
     get: (key: string) => state.kv(key).run().value,
     write: (key: string, expireMs: number) =>
       registry.apply({
@@ -109,15 +106,6 @@ test('a new leader and a restore start the time again', async () => {
   expect(get('a')).toEqual({ ...before, expireMs: 2_000 })
   await pass(600)
   expect(get('a')).toBeUndefined()
-})
-
-test('a cluster below format level 4 refuses a snapshot with such a key', () => {
-  const { state, write } = leaderWorld()
-  write('a', 2_000)
-  const target = newStore()
-  target.apply(2, { type: 'raise-format-level', level: 3 })
-  const adoption = target.adoption(100)
-  expect(() => [...state.snapshot()].map((chunk) => adoption.add(chunk))).toThrow('format level 4')
 })
 
 test('keys that expire at once go in bounded entries', async () => {

@@ -65,7 +65,7 @@ test('a restore that is sent again waits for the first one, whose sender was los
   expect(begun).toHaveLength(3)
   begun[1]?.resolve(8)
   begun[2]?.resolve(9)
-  expect(await Promise.all([second, third])).toEqual([8, 9].map((index) => ({ index, losses: {} })))
+  expect(await Promise.all([second, third])).toEqual([8, 9].map((index) => ({ index })))
   registry.stop()
   expect(clock.pending).toBe(0)
 })

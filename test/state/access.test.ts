@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest'
+import { floorLevel } from '../../src/base/format-level.ts'
 import {
   readSnapshot,
   type AuthMethodData,
@@ -233,7 +234,7 @@ describe('a snapshot', () => {
     const registry = secured()
     registry.write({ type: 'bootstrap-access', token: aToken({ accessorId: 'first' }), resetIndex: 0 })
     const ours = new Registry()
-    ours.write({ type: 'raise-format-level', level: 2 })
+    ours.write({ type: 'raise-format-level', level: floorLevel })
     const adoption = ours.store.adoption(2)
     const adopted = [...adoption.add(bytesOf(registry.store))]
     adoption.end()

@@ -22,28 +22,16 @@ test('the settings of autopilot are replaced as a whole, with compare-and-set if
   })
 })
 
-test.each([
-  { ms: 0.00001, wholeMs: 0 },
-  { ms: 1_500.5, wholeMs: 1_501 },
-  { ms: -1_000, wholeMs: 0 },
-  { ms: Infinity, wholeMs: Number.MAX_SAFE_INTEGER },
-])('snapshots with a stabilization time of $ms ms can be read', ({ ms, wholeMs }) => {
-  const state = newStore()
-  const settings = anAutopilot({ serverStabilizationMs: ms })
-  state.apply(2, { type: 'set-autopilot', settings, cas: undefined })
-  const chunks = [...state.snapshot()]
-  const restored = (origin: 'log' | 'snapshot', content: readonly Buffer[]): unknown => {
+test.each([0.00001, 1_500.5, -1_000, Infinity])(
+  'snapshots with a stabilization time of %d ms can be read',
+  (ms) => {
+    const state = newStore()
+    const settings = anAutopilot({ serverStabilizationMs: ms })
+    state.apply(2, { type: 'set-autopilot', settings, cas: undefined })
     const other = newStore()
-    const restoring = other.restore(origin)
-    for (const chunk of content) restoring.add(chunk)
+    const restoring = other.restore()
+    for (const chunk of state.snapshot()) restoring.add(chunk)
     restoring.finish(3)
-    return other.autopilot().run().value
-  }
-  const value = { ...settings, createIndex: 2, modifyIndex: 2 }
-  expect(restored('snapshot', chunks)).toEqual(value)
-
-  // Servers of older releases may have to read the content of a backup.
-  const adoption = newStore().adoption(2)
-  const adopted = chunks.flatMap((chunk) => [...adoption.add(chunk)])
-  expect(restored('log', adopted)).toEqual({ ...value, serverStabilizationMs: wholeMs })
-})
+    expect(other.autopilot().run().value).toEqual({ ...settings, createIndex: 2, modifyIndex: 2 })
+  },
+)

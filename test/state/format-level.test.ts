@@ -68,15 +68,6 @@ test('a state restored through the log must be readable for all servers', () => 
   expect(raised.formatLevel).toBe(2)
 })
 
-test('a snapshot of a newer cluster is rewritten for an older one', () => {
-  const [ours, theirs] = [stateAfter(), stateAfter(put, raise(2))]
-  const adoption = ours.adoption(100)
-  const adopted = [...theirs.snapshot()].flatMap((chunk) => [...adoption.add(chunk)])
-  adoption.end()
-  restore(ours, 'log', adopted)
-  expect([ours.formatLevel, String(ours.kv('a').run().value?.value)]).toEqual([1, '1'])
-})
-
 test('records and formats of a later release are refused with a clear error', () => {
   const head = headOf(stateAfter(put))
   const withHead = (format: number) => encodeFrames([[kinds.head, { ...head, format }]])

@@ -221,19 +221,6 @@ test('removed versions of a large value do not stay in memory', () => {
 
 const bytesOf = (store: StateStore): Buffer => Buffer.concat([...store.snapshot()])
 
-test('a cluster with an older format level restores a backup with versions, without them', () => {
-  const theirs = after(level, limit, set('a', 'one'), set('a', 'two'))
-  const ours = newStore()
-  ours.apply(2, { type: 'raise-format-level', level: 2 })
-  const adoption = ours.adoption(2)
-  const restore = ours.restore('log')
-  for (const chunk of theirs.snapshot()) for (const adopted of adoption.add(chunk)) restore.add(adopted)
-  adoption.end()
-  restore.finish(3)
-  expect(ours.formatLevel).toBe(2)
-  expect(shown(ours, 'a')).toEqual([['two', 5, 0]])
-})
-
 test('a restored server has the same versions, and keeps the same ones later', () => {
   const log = fc.array(anyCommand, { maxLength: 60 })
   const small = { perKey: 2, bytes: 2_000 }

@@ -135,7 +135,7 @@ function replay(log: readonly Command[]): void {
     store.flush()
     if (isRegistration && 'done' in result) expect(isKnown).toBe(store.hash() === hash)
     expect(outcomeOf(result)).toEqual([model.apply(index, command), model.outcome])
-    replica.apply(index, decodeCommand(encodeCommand(command, undefined, 1, store.schema), store.schema))
+    replica.apply(index, decodeCommand(encodeCommand(command, undefined, store.schema), store.schema))
     expect(replica.hash()).toBe(store.hash())
     expect(store.sizes()).toEqual(sizesOf(model))
     for (const client of clients) {

@@ -150,18 +150,14 @@ test('restored records share equal values, and a change of one leaves the others
   ])
 })
 
-test.each([
-  { from: 4, to: 5 },
-  { from: 5, to: 5 },
-  { from: 5, to: 4 },
-])('only level 5 has blocks: a backup of level $from in a cluster of level $to', ({ from, to }) => {
+test.each([4, 5])('a backup of level %i is restored in blocks, which only level 5 brought', (from) => {
   const theirs = worldOf(300, from).store
-  const ours = new HistoryWorld(0, to).store
+  const ours = new HistoryWorld(0, 10).store
   const [backup, adoption] = [bytesOf(theirs), ours.adoption(1_000)]
   const parts: Buffer[] = []
   for (let at = 0; at < backup.length; at += 777) parts.push(...adoption.add(backup.subarray(at, at + 777)))
   adoption.end()
-  expect([hasBlocks(backup), hasBlocks(Buffer.concat(parts))]).toEqual([from === 5, to === 5])
+  expect([hasBlocks(backup), hasBlocks(Buffer.concat(parts))]).toEqual([from === 5, true])
   const restore = ours.restore('log')
   for (const part of parts) restore.add(part)
   restore.finish(1_001)
@@ -192,7 +188,7 @@ test.each<[string, unknown, string]>([
   ['refers to half a value', [0, [nodeNames, 'a'], nodeRow.with(3, -1.5)], 'is malformed'],
   ['has a number as a name', [0, [[1]], [kinds.node, -1, 1]], 'is malformed'],
   ['has a field of the wrong type', [0, [nodeNames], nodeRow.with(3, 5)], 'has a missing or invalid field'],
-  ['has an unknown kind', [0, [nodeNames], nodeRow.with(0, 200)], 'records of kind 200'],
+  ['has an unknown kind', [0, [nodeNames], nodeRow.with(0, 250)], 'records of kind 250'],
   ['has a block', [0, [nodeNames], nodeRow.with(0, blockKind)], 'records of kind 15'],
 ])('a block that %s is refused', (_, block, reason) => {
   const head = framesIn(bytesOf(new HistoryWorld(0, 5).store))[0] as Frame

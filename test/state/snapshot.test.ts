@@ -1,5 +1,6 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
+import { floorLevel } from '../../src/base/format-level.ts'
 import { type StateStore, type Command, type Query } from '../../src/state/index.ts'
 import { anyCommand, keys, sessionIds, statuses } from './any-command.ts'
 import { aCheck, anAutopilot, aService, Registry } from './builders.ts'
@@ -123,11 +124,11 @@ test('an incomplete or altered snapshot is refused with a clear error, and chang
 })
 
 test('a snapshot of a later release is refused with the advice to update', () => {
-  const unknownRecord = Buffer.from([200, 0, 0, 0, 1, 0xc0])
+  const unknownRecord = Buffer.from([250, 0, 0, 0, 1, 0xc0])
   const [first] = stateAfter([]).snapshot()
   const headLength = 5 + (first as Buffer).readUInt32BE(1)
   const later = Buffer.concat([(first as Buffer).subarray(0, headLength), unknownRecord])
-  expect(() => restore(newStore(), later)).toThrow('records of kind 200')
+  expect(() => restore(newStore(), later)).toThrow('records of kind 250')
   expect(() => restore(newStore(), later)).toThrow('update this server')
 })
 
@@ -175,43 +176,18 @@ test('chunks are short, even for a value of a megabyte', () => {
   expect(bytesOf(store).equals(Buffer.concat(chunks))).toBe(true)
 })
 
-test('at format level 1, a snapshot of another cluster gets indexes that our log has reached, and keeps our metadata', () => {
-  fc.assert(
-    fc.property(anyLog, anyLog, fc.integer({ min: 2, max: 70 }), (log, more, applied) => {
-      const theirs = stateAfter([{ type: 'set-metadata', key: 'cluster-id', value: 'theirs' }, ...log])
-      const ours = stateAfter([{ type: 'set-metadata', key: 'cluster-id', value: 'ours' }])
-      const adoption = ours.adoption(applied)
-      const adopted = [...theirs.snapshot()].flatMap((chunk) => [...adoption.add(chunk)])
-      adoption.end()
-      restore(ours, Buffer.concat(adopted), 100, applied)
-
-      expect(ours.metadata('cluster-id')).toBe('ours')
-      const before = questions(theirs).map((query) => query.run())
-      for (const [at, query] of questions(ours).entries()) {
-        const { index, value } = query.run()
-        expect(index).toBe(Math.min(before[at]?.index as number, applied))
-        expect(withoutIndexes(value)).toEqual(withoutIndexes(before[at]?.value))
-      }
-      // Live records are not mistaken for tombstones.
-      const alive = answers(ours).map((answer) => (answer as { value: unknown }).value)
-      ours.apply(applied + 1, { type: 'reap-tombstones', upTo: applied, atMost: 1_000 })
-      expect(answers(ours).map((answer) => (answer as { value: unknown }).value)).toEqual(alive)
-      apply(ours, more, applied + 1)
-    }),
-    few,
-  )
-})
-
 test('a snapshot of a cluster with a longer log keeps its indexes, and later writes get higher ones', () => {
   fc.assert(
-    fc.property(anyLog, anyLog, fc.integer({ min: 2, max: 70 }), (log, more, position) => {
-      const theirs = stateAfter(log)
-      const ours = stateAfter([{ type: 'raise-format-level', level: 2 }])
+    fc.property(anyLog, anyLog, fc.integer({ min: 3, max: 70 }), (log, more, position) => {
+      const raise = { type: 'raise-format-level', level: floorLevel } as const
+      const theirs = stateAfter([raise, { type: 'set-metadata', key: 'cluster-id', value: 'theirs' }, ...log])
+      const ours = stateAfter([raise, { type: 'set-metadata', key: 'cluster-id', value: 'ours' }])
       const adoption = ours.adoption(position)
       const adopted = [...theirs.snapshot()].flatMap((chunk) => [...adoption.add(chunk)])
       adoption.end()
       restore(ours, Buffer.concat(adopted), 100, position + 1)
       expect(answers(ours)).toEqual(answers(theirs))
+      expect(ours.metadata('cluster-id')).toBe('ours')
 
       const highest = ours.applied
       expect(highest).toBeGreaterThan(theirs.applied)
@@ -233,8 +209,3 @@ test('a snapshot of a cluster with a longer log keeps its indexes, and later wri
     few,
   )
 })
-
-const withoutIndexes = (value: unknown): string =>
-  JSON.stringify(value instanceof Map ? [...value] : value, (name, part: unknown) => {
-    return /^(create|modify)Index$/.test(name) ? undefined : typeof part === 'bigint' ? `${part}n` : part
-  }) ?? ''

@@ -210,7 +210,7 @@ export class LocalRegistry implements Registry {
     const restoring = this.state.restore()
     for await (const chunk of content) restoring.add(chunk)
     restoring.finish((this.index += 1))
-    return { index: this.index, losses: {} }
+    return { index: this.index }
   }
 
   raft(): RaftView {

@@ -194,7 +194,6 @@ export const operator: Topic = {
       parameters: { 'force?': flag('Allows it to remove the namespaces that the snapshot lacks.') },
       replies: { 409: 'It would remove a namespace, and `force` is not set.' },
       body: binary('An archive in either format.'),
-      headers: { 'X-Proconsul-Omitted': 'Data that was skipped, because it needs a higher format level.' },
     }),
   ],
 }

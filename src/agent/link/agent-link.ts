@@ -1,8 +1,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import { namespaceHeader } from '../../base/rules/namespace.ts'
 import { failure } from '../../base/failure.ts'
 import type { Logger } from '../../base/logger.ts'
-import { replyOf, type ApiReply, type ApiRequest } from '../../ports/request.ts'
+import { type ApiReply, type ApiRequest } from '../../ports/request.ts'
 import type { OutgoingCredentials } from '../../rpc/credentials.ts'
 import { Backoff } from './backoff.ts'
 import { LinkConnection, type Target } from './connection.ts'
@@ -48,8 +47,7 @@ export class AgentLink {
   request(address: string, request: ApiRequest, datacenter = this.#datacenter): Promise<ApiReply> {
     if (this.#closed) return Promise.reject(failure('agent.stopping'))
     const connection = this.#connectionTo({ address, datacenter })
-    if (connection && request.namespace === undefined) return connection.request(request)
-    if (connection) return connection.request(request).then((reply) => unlessTooOld(reply, connection.target))
+    if (connection) return connection.request(request)
     // Rejects in a later turn, so that a caller that retries in a loop does not starve timers.
     return nextTurn().then(() => Promise.reject(new LinkLost(address, { unsent: true })))
   }
@@ -181,10 +179,3 @@ export class AgentLink {
 }
 
 const keyOf = ({ address, datacenter }: Target): string => `${address} ${datacenter}`
-
-/** A server before 0.9.0 answers 404 to the prefix of a namespace, which a client would take for a missing key. */
-function unlessTooOld(reply: ApiReply, { address }: Target): ApiReply {
-  if (reply.status !== 404 || namespaceHeader in reply.headers) return reply
-  const reason = `the server at ${address}, or one that it forwards to, has no namespaces; update all servers to 0.9.0, or use the namespace default`
-  return replyOf(failure('namespace.unsupported', { reason }))
-}

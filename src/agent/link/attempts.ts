@@ -20,7 +20,6 @@ import {
   type RetryPolicy,
 } from '../../ports/route.ts'
 import type { Commit, Stamp } from '../../ports/stamp.ts'
-import type { ServerMember } from '../membership/tags.ts'
 import { LinkLost } from './link-lost.ts'
 
 /**
@@ -47,19 +46,6 @@ const wasTurnedAway = (reply: ApiReply): boolean => hadNoEffect(reply) || isStam
 
 const stampAt = (commit: Commit | undefined): Stamp | undefined =>
   commit && { id: randomUUID(), cluster: commit.cluster, position: commit.position, isRetry: false }
-
-/**
- * A leader of 0.7.0 refuses the stamp of a route with `wasAfterLoss`. If it got the retry of such a write,
- * the outcome would be unknown, whereas a write without a stamp is simply sent again and succeeds.
- */
-export function mayStamp(
-  { route }: ClassifiedRequest,
-  servers: { alive(): readonly Pick<ServerMember, 'release'>[] },
-): boolean {
-  return (
-    !route.wasAfterLoss || servers.alive().every(({ release }) => release && !/^0\.[0-7]\./.test(release))
-  )
-}
 
 export class Attempts {
   readonly #request: ClassifiedRequest
@@ -95,8 +81,7 @@ export class Attempts {
    * a second execution, or its route accepts one.
    */
   survives(loss: LinkLost): boolean {
-    const mayRunTwice =
-      this.#policy === 'always' || this.#policy === 'after-loss' || this.#request.route.wasAfterLoss === true
+    const mayRunTwice = this.#policy === 'always' || this.#policy === 'after-loss'
     return loss.unsent || this.#stamp !== undefined || mayRunTwice
   }
 
@@ -118,8 +103,7 @@ export class Attempts {
   conclude(last: ApiReply): ApiReply | Promise<ApiReply> {
     if (this.#answer && isFinal(this.#answer)) return this.#answer
     if (this.#open.length > 0) return this.#settled().then(() => this.conclude(last))
-    // Deployment scripts act on a rejected drain: 404 tells them that there is nothing to drain, and 429 to retry.
-    if (this.#request.route.wasAfterLoss && this.#answer) return this.#answer
+    if (this.#request.route.reportsRejection && this.#answer) return this.#answer
     if (this.#hasAttemptInDoubt) return isInDoubt(last) ? last : replyOf(failure('raft.outcome-unknown'))
     return this.#answer ?? last
   }

@@ -1,5 +1,5 @@
 export { AgentLink } from './agent-link.ts'
 export { LinkLost } from './link-lost.ts'
 export { LinkService } from './link-service.ts'
-export { Attempts, mayStamp, type Suspicion } from './attempts.ts'
+export { Attempts, type Suspicion } from './attempts.ts'
 export { ForwardingHealth } from './forwarding-health.ts'

@@ -1,7 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { Metadata, status, type Server } from '@grpc/grpc-js'
 import { MemoryPool } from '../../base/system/memory.ts'
-import { levelMetadata } from '../../rpc/stream-level.ts'
 import type { ApiHandler } from '../../ports/request.ts'
 import { linkLimits, type LinkLimits } from './limits.ts'
 import { guardedLinkService } from './service-definition.ts'
@@ -75,7 +74,7 @@ export class LinkService {
       const details = `this is a server of ${this.#datacenter}, not of ${String(meant)}`
       return void stream.emit('error', { code: status.FAILED_PRECONDITION, details })
     }
-    stream.sendMetadata(Metadata.fromHttp2Headers(levelMetadata))
+    stream.sendMetadata(new Metadata())
     const session = new LinkSession(stream, this.#handler, {
       limits: this.#limits,
       arriving: this.#arriving,

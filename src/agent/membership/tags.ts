@@ -172,7 +172,7 @@ export interface ServerMember {
   readonly release?: string | undefined
   /** ID of the cluster whose data it stores; empty if it has none yet, or is not a Proconsul server. */
   readonly cluster: string
-  /** When that cluster was formed, in seconds since 1970; 0 if unknown, as with older releases. */
+  /** When that cluster was formed, in seconds since 1970; 0 if unknown. */
   readonly founded: number
   /** See `yieldsTag`. */
   readonly yields?: boolean
@@ -181,9 +181,9 @@ export interface ServerMember {
   readonly formatLevel: number
   /** How connections to it can be secured. Empty: not at all. */
   readonly accepts: readonly SecurityMode[]
-  /** How many key versions it is configured to retain. Undefined for older releases. */
+  /** How many key versions it is configured to retain. */
   readonly versionLimits?: VersionLimits | undefined
-  /** Undefined for releases without quotas. */
+  /** Undefined until it has measured it. */
   readonly capacity?: Capacity | undefined
   /** See `snapshotTag`. */
   readonly snapshot?: string | undefined

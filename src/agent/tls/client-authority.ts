@@ -1,7 +1,6 @@
 /** For `auto_encrypt.allow_tls`: servers issue certificates to clients that have none. */
 import { X509Certificate, createHmac, createPrivateKey, createPublicKey, timingSafeEqual } from 'node:crypto'
 import { isIP } from 'node:net'
-import { gates } from '../../base/format-level.ts'
 import { failure } from '../../base/failure.ts'
 import { jsonExcess } from '../../base/syntax/json-limits.ts'
 import { newKeyPair } from '../../base/tls/keys.ts'
@@ -61,7 +60,7 @@ export interface CertificateQuestion {
   readonly publicKey: string
   /** See `proofOf`; empty if the client has no gossip key. */
   readonly proof: string
-  /** Present if the client serves HTTPS with the certificate. Older servers ignore it. */
+  /** Present if the client serves HTTPS with the certificate. */
   readonly https?: AlternativeNames
 }
 
@@ -83,7 +82,6 @@ interface Parts {
   readonly ring: KeyRing | undefined
   readonly datacenter: string
   readonly domain: string
-  readonly verifiesServerHostname: () => boolean
   /** The issuer key ID that certificates must name, in hexadecimal. Defaults to the CA's own key ID. */
   readonly issuerKeyId?: string | undefined
 }
@@ -124,15 +122,13 @@ async function check(
 
 async function issue(
   { node, publicKey, https }: CertificateQuestion,
-  { registry, datacenter, domain, verifiesServerHostname, issuerKeyId }: Parts,
+  { registry, datacenter, domain, issuerKeyId }: Parts,
 ): Promise<string> {
   const { createCertificate } = await import('../../rpc/certificate.ts')
   const authority = readClientAuthority(registry.state)
   if (!authority) throw failure('raft.no-leader')
   const nowMs = registry.nowMs()
-  // Without verify_server_hostname, older servers treat every certificate with the purpose `server` as a server certificate.
-  const mayServe = registry.state.formatLevel >= gates.clientHttpsCertificates || verifiesServerHostname()
-  const names = https && mayServe ? permitted(https, domain) : undefined
+  const names = https && permitted(https, domain)
   const key = createPrivateKey(authority.privateKey)
   const period = { notBefore: new Date(nowMs - toleranceMs), notAfter: new Date(nowMs + certificateMs) }
   // OpenSSL finds an issuer only by its key ID, so the CA certifies its own key under the other one.

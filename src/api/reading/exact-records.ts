@@ -23,8 +23,8 @@ interface RegistrationAsSent {
   readonly checks: readonly (string | undefined)[]
 }
 
-/** Reads the body of a registration. `keepsPorts`: the cluster can store named ports. */
-export function registrationAsSent(value: unknown, keepsPorts: boolean): RegistrationAsSent {
+/** Reads the body of a registration. */
+export function registrationAsSent(value: unknown): RegistrationAsSent {
   const { Locality, Service, Check, Checks } = membersOf(value)
   const service = membersOf(Service)
   return {
@@ -33,7 +33,7 @@ export function registrationAsSent(value: unknown, keepsPorts: boolean): Registr
       Tags: isEmptyList(service['Tags']) ? [] : undefined,
       ...setFields(service, 'Proxy', 'Connect'),
       // The record has the default one of named ports as its `Port`.
-      ...(keepsPorts && list(membersOf)(service['Ports']).length > 0 && !service['Port'] && { Port: 0 }),
+      ...(list(membersOf)(service['Ports']).length > 0 && !service['Port'] && { Port: 0 }),
     }),
     checks: [...list(membersOf)(Checks), ...(Check ? [membersOf(Check)] : [])].map((check) =>
       textOf({ ServiceTags: tagsToKeep(check, service), ...setFields(check, 'Definition') }),

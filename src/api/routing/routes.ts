@@ -56,7 +56,7 @@ export const registryRoutes: readonly Route<RegistryContext>[] = [
     get('/v1/kv/', kv.readKv, { consumes: { kind: 'key' }, isLeasable: true }),
     get('/v1/kv-changes/', listChanges, { exposes: ['/v1/kv/*'] }),
     ...stamped(replayKeyWrite, [
-      put('/v1/kv/', kv.writeKv, { permission: keyWrite, mayExpire: true, hasOwnBodyLimit: true }),
+      put('/v1/kv/', kv.writeKv, { permission: keyWrite, hasOwnBodyLimit: true }),
       del('/v1/kv/', kv.deleteKv, { isAllWithoutName: true }),
     ]),
     ...stamped(txn.replayTransaction, [

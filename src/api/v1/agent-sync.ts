@@ -12,7 +12,7 @@ import { nodeNameIn } from './catalog-rights.ts'
 const lenient = { unknown: 'ignored' } as const
 const readTicketRequest = object({ Node: text, ID: text, IsStart: flag, WantsReads: flag }, lenient)
 const readInventory = object(
-  { Node: text, ServiceIDs: list(text), CheckIDs: list(text), HasLostData: flag, IsFirst: flag },
+  { Node: text, ServiceIDs: list(text), CheckIDs: list(text), HasLostData: flag },
   lenient,
 )
 
@@ -70,14 +70,8 @@ async function readsOf(
 
 export async function takeInventory(context: RegistryContext, call: Call): Promise<ApiReply> {
   const used = agentHeader(call, ticketHeader)
-  const {
-    Node: node,
-    ServiceIDs,
-    CheckIDs,
-    HasLostData,
-    IsFirst,
-  } = decodeBody(call.request.body, readInventory)
-  const inventory = { serviceIds: ServiceIDs, checkIds: CheckIDs, hasLostData: HasLostData, isFirst: IsFirst }
+  const { Node: node, ServiceIDs, CheckIDs, HasLostData } = decodeBody(call.request.body, readInventory)
+  const inventory = { serviceIds: ServiceIDs, checkIds: CheckIDs, hasLostData: HasLostData }
   const { ticket, hasRemoved } = await context.registry.agentSync.takeInventory(
     node,
     used,

@@ -7,14 +7,12 @@
  * - Consul agents. They register again whatever differs from their own records, even an empty list from null,
  *   so their requests are *exact*: the catalog also stores the records as they were sent.
  */
-import { gates } from '../../base/format-level.ts'
 import type { ApiReply, ApiRequest } from '../../ports/request.ts'
 import { badRequest, failure, type RegistryError } from '../../base/failure.ts'
 import { exactHeader } from '../../ports/route.ts'
-import { levelOf } from '../../state/commands/core-commands.ts'
 import type { DeregisterCommand, RegisterCommand } from '../../state/commands/command.ts'
 import type { StateReader } from '../../state/reader.ts'
-import type { CheckData, ServiceData } from '../../state/records.ts'
+import type { CheckData } from '../../state/records.ts'
 import type { Call } from '../call.ts'
 import type { QueryString } from '../query-string.ts'
 import { jsonReply } from '../replies.ts'
@@ -34,7 +32,7 @@ import {
 } from '../../records/decode.ts'
 import { refuseBadPorts } from '../../consul-json/named-ports.ts'
 import { refuseBadProxy } from '../../consul-json/proxy-rules.ts'
-import { serviceFields, withoutLevel4Fields } from '../../records/service.ts'
+import { serviceFields } from '../../records/service.ts'
 import type { Type } from '../../records/types.ts'
 import { nodeFields, nodeOf } from '../../consul-json/node.ts'
 import { refuseAnyAddress, serviceBodyFields, serviceOf } from '../../consul-json/service.ts'
@@ -95,11 +93,11 @@ const readAgentRegistration = object(
   lenient,
 )
 
-/** Reads a registration by a Consul agent. `asSent` has what our records cannot hold at this format level. */
-function readExactRegistration(bytes: Buffer, formatLevel: number): Registration {
+/** Reads a registration by a Consul agent. `asSent` has what our records cannot hold. */
+function readExactRegistration(bytes: Buffer): Registration {
   return decodeBody(bytes, (value, at) => ({
     ...readAgentRegistration(value, at),
-    asSent: registrationAsSent(value, formatLevel >= gates.serviceFields),
+    asSent: registrationAsSent(value),
   }))
 }
 
@@ -119,7 +117,7 @@ export function register(context: RegistryContext, { request, query, rights }: C
   const isExact = request.headers[exactHeader] !== undefined
   const { state } = context.registry
   const body: Registration = isExact
-    ? readExactRegistration(request.body, state.formatLevel)
+    ? readExactRegistration(request.body)
     : decodeBody(request.body, readRegistration)
   refuseBadNode(body)
   const { ID, Node, Address, TaggedAddresses, NodeMeta: Meta } = body
@@ -138,16 +136,14 @@ export function register(context: RegistryContext, { request, query, rights }: C
     type: 'register',
     node,
     skipNodeUpdate: body.SkipNodeUpdate,
-    service: sent && storable(sent, isExact, state.formatLevel),
+    service: sent,
     checks: (single ? [...several, single] : several).map((check) => checkOfNode(check, node.name)),
   }
-  const command = withAsSent(registration, body, state.formatLevel)
-  // Permissions apply to the whole service, including the fields that `storable` has dropped.
-  const asked = { ...command, service: sent }
+  const command = withAsSent(registration, body)
   // A service's token can expire while it runs, and its health would then stand still. With `?results`, its
   // agent may update just the results, with write permission on the node.
-  const results = query.has('results') && permittedResults(rights, state, asked)
-  if (!results) requireRegistration(rights, state, asked)
+  const results = query.has('results') && permittedResults(rights, state, command)
+  if (!results) requireRegistration(rights, state, command)
   return writeOnNode(
     context,
     request,
@@ -159,16 +155,15 @@ export function register(context: RegistryContext, { request, query, rights }: C
  * Adds what an agent's sync asks for. `byAgent` marks the entries as owned by that agent.
  *
  * With `EnableTagOverride`, a tool may have changed the tags since the agent last read them, so the agent
- * asks to keep those of the catalog. `keep-tags` does that when the log entry is applied. Without `byAgent`,
+ * asks to keep those of the catalog. `keep-tags` does that when the log entry is applied. Without a ticket,
  * they can only be copied from the catalog now. If a tool's write is then in the log but not yet applied,
  * this command follows it and puts the old tags back.
  */
 function asSynced(command: RegisterCommand, { headers }: ApiRequest, state: StateReader): RegisterCommand {
   const keepsTags = headers[keepTagsHeader] !== undefined
-  // Older format levels cannot store `byAgent`, and neither can the command for Consul agents.
-  const canBeOwned = command.type === 'register' && state.formatLevel >= gates.ownership
   const isFromSync = headers[ticketHeader] !== undefined
-  if (isFromSync && canBeOwned) return { ...command, byAgent: keepsTags ? 'keep-tags' : 'set-tags' }
+  if (isFromSync && command.type === 'register')
+    return { ...command, byAgent: keepsTags ? 'keep-tags' : 'set-tags' }
   return keepsTags ? withStoredTags(command, state.catalog) : command
 }
 
@@ -200,25 +195,9 @@ function entriesOf(command: RegisterCommand | DeregisterCommand): readonly NodeE
   return command.service ? [{ node, serviceId: command.service.id }, ...checks] : checks
 }
 
-/**
- * Older format levels cannot store named ports or `proxy`, and reject them. That would keep the service of a
- * Consul agent out of the catalog, so it is stored with its default port and no `proxy` until the level
- * rises. An agent with named ports repeats the registration, which writes nothing until then.
- */
-function storable(service: ServiceData, isExact: boolean, formatLevel: number): ServiceData {
-  return isExact && formatLevel < gates.serviceFields ? withoutLevel4Fields(service) : service
-}
-
-/**
- * Attaches what a Consul agent needs to find its records unchanged. Below the format level of that command,
- * the registration still succeeds, and the agent keeps repeating it.
- */
-function withAsSent(
-  command: RegisterCommand,
-  { asSent }: Registration,
-  formatLevel: number,
-): RegisterCommand {
-  if (!asSent || formatLevel < levelOf('register-as-sent')) return command
+/** Attaches what a Consul agent needs to find its records unchanged. */
+function withAsSent(command: RegisterCommand, { asSent }: Registration): RegisterCommand {
+  if (!asSent) return command
   const { node, service, checks } = asSent
   // Our records hold everything that was sent, so the plain command will do.
   if ([node, service, ...checks].every((text) => text === undefined)) return command
@@ -243,9 +222,7 @@ export function deregister(context: RegistryContext, { request, query, rights }:
   requireDeregistration(rights, context.registry.state, what)
   const ending = endingOf(query, what.serviceId)
   if (isCreatedLater(context.registry.state, what, query)) return Promise.resolve(jsonReply(false))
-  // The instance must be deregistered even while older servers cannot record the cause.
-  if (ending && context.registry.state.formatLevel >= levelOf('deregister-with-cause'))
-    return writeOnNode(context, request, { type: 'deregister-with-cause', ...what, ending })
+  if (ending) return writeOnNode(context, request, { type: 'deregister-with-cause', ...what, ending })
   return writeOnNode(context, request, { type: 'deregister', ...what })
 }
 

@@ -74,7 +74,7 @@ export async function restoreSnapshot({ registry, log }: RegistryContext, call: 
     if (omission.data !== undefined) omissions.push({ ...omission, data: undefined })
   }
   const content = inOurFormat(registry.state.schema.tables, state, omit, meta.Index)
-  const { index: appliedIndex, losses } = await registry.restore(content, {
+  const { index: appliedIndex } = await registry.restore(content, {
     author: call.rights.author,
     force: isForced(call.query),
     named: namespacesNamed(call.request, call.query),
@@ -84,8 +84,5 @@ export async function restoreSnapshot({ registry, log }: RegistryContext, call: 
       omitted: countsInWords(omissions),
     })
   }
-  const omitted = formatLosses(losses)
-  if (omitted === '') return { ...emptyReply, appliedIndex }
-  log.warn('restored a snapshot, skipping data that needs a higher format level', { omitted })
-  return { ...emptyReply, headers: { 'X-Proconsul-Omitted': omitted }, appliedIndex }
+  return { ...emptyReply, appliedIndex }
 }

@@ -2,7 +2,6 @@
 import { withNamespace } from '../../consul-json/namespace.ts'
 import type { ApiReply, ApiRequest } from '../../ports/request.ts'
 import { failure } from '../../base/failure.ts'
-import { levelOf } from '../../state/commands/core-commands.ts'
 import type {
   KeyTree,
   Operation,
@@ -66,7 +65,7 @@ export async function runTransaction(context: RegistryContext, call: Call): Prom
   const refused = errors.length > 0 ? errors : refusedOperations(call.rights, registry.state, operations)
   if (refused.length > 0) return replyWith({ errors: refused }, call, registry)
   const author = operations.some(({ on }) => on === 'key') ? call.rights.author : undefined
-  const explained = withEnding(operations, call, registry.state.formatLevel)
+  const explained = withEnding(operations, call)
   const { index, result } = await notingChanges(registry, operations.flatMap(entriesOf), () =>
     registry.write({ type: 'transaction', operations: explained }, author, call.request),
   )
@@ -103,19 +102,12 @@ function entriesOf(operation: Operation): readonly NodeEntry[] {
   return operation.on === 'check' ? [{ node: operation.node, checkId: operation.check.id }] : []
 }
 
-/**
- * `?cause` applies to each instance that the transaction deletes. They must be deleted even while older servers cannot record the
- * cause.
- */
-function withEnding(
-  operations: readonly Operation[],
-  { query }: Call,
-  formatLevel: number,
-): readonly Operation[] {
+/** `?cause` applies to each instance that the transaction deletes. */
+function withEnding(operations: readonly Operation[], { query }: Call): readonly Operation[] {
   const isRemoval = (each: Operation): each is ServiceOperation =>
     each.on === 'service' && each.verb.startsWith('delete')
   const ending = endingOf(query, operations.find(isRemoval)?.service.id ?? '')
-  if (!ending || formatLevel < levelOf('deregister-with-cause')) return operations
+  if (!ending) return operations
   return operations.map((each) => (isRemoval(each) ? { ...each, ending } : each))
 }
 

@@ -16,7 +16,7 @@ export const endingOutputLengthMax = 512
 export const isExitCode = (code: unknown): code is number =>
   Number.isInteger(code) && (code as number) >= 0 && (code as number) < 2 ** 32
 
-/** For `/v1/catalog/deregister`. Older servers ignore unknown parameters, but would reject a field in the body. */
+/** For `/v1/catalog/deregister`. */
 export function endingQuery({ cause, output, exitCode }: Ending): string {
   const code = exitCode === undefined ? '' : `&exit-code=${exitCode}`
   return `cause=${cause}&output=${encodeURIComponent(output.toWellFormed())}${code}`

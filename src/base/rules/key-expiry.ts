@@ -1,5 +1,5 @@
 /**
- * Consul and releases before 0.4.0 ignore `?expire`, and would keep the key forever. An expiring write therefore sends this text as its
+ * Consul ignores `?expire`, and would keep the key forever. An expiring write therefore sends this text as its
  * first `flags` parameter, which they reject as non-numeric. The real flags follow in a second one. The SDK has a copy.
  */
 export const expiryGuard = 'expire-needs-proconsul-0.4.0'

@@ -5,7 +5,7 @@ import { Readable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
 import { pipeline } from 'node:stream/promises'
 import type { AgentSelf } from '../../../sdk/src/index.ts'
-import { countsInWords, formatLosses, isConsulSnapshot } from '../../archive/consul-state.ts'
+import { countsInWords, formatLosses } from '../../archive/consul-state.ts'
 import type { Omission } from '../../archive/consul-state.ts'
 import { openArchive, type ArchiveMeta } from '../../archive/read-archive.ts'
 import { clusterFlags, type AgentApi } from '../agent-api.ts'
@@ -62,7 +62,7 @@ export const save = agentCommand({
       } catch (error) {
         throw new CliError(`Error writing unverified snapshot file: ${(error as Error).message}`)
       }
-      const { Index, Omitted = {}, Needs = {} } = await verify(unverified, format)
+      const { Index, Omitted = {}, Needs = {} } = await verify(unverified)
       const needed = neededRelease(Needs, version)
       if (needed && version)
         throw new CliError(
@@ -125,13 +125,8 @@ export const restore = agentCommand({
       ? changesOfClusterServices(await listClusterServices(await inDefaultNamespace(api)), clusterServices)
       : []
     const unmarked = namespaces ? await marksLostBy(namespaces, await inDefaultNamespace(api)) : []
-    const omitted = await send(archive, api, flags.force)
+    await send(archive, api, flags.force)
     cli.print('Restored snapshot\n')
-    if (omitted) {
-      cli.printError(
-        `The format level of this cluster is too low for some records (${omitted}). To get them back, upgrade all servers and restore again.`,
-      )
-    }
     if (unmarked.length > 0)
       cli.printError(
         `These namespaces are no longer marked as production. Mark each again with 'proconsul namespace update -name=NAME -production':\n${listed(unmarked)}`,
@@ -149,20 +144,16 @@ async function contentOfPipe(file: string): Promise<Buffer | undefined> {
   return found?.isFIFO() ? buffer(await openFile(file)) : undefined
 }
 
-/** Resolves with the records that the cluster omitted. Retries, because an agent cannot resend a large archive to a new leader. */
-async function send(
-  archive: () => Promise<Readable>,
-  api: AgentApi,
-  force = false,
-): Promise<string | undefined> {
+/** Retries, because an agent cannot resend a large archive to a new leader. */
+async function send(archive: () => Promise<Readable>, api: AgentApi, force = false): Promise<void> {
   for (let attemptsLeft = attemptsMax - 1; ; attemptsLeft--) {
     try {
-      const { body, headers } = await api.transfer('PUT', '/v1/snapshot', {
+      const { body } = await api.transfer('PUT', '/v1/snapshot', {
         query: { force },
         body: await archive(),
       })
       body.resume()
-      return headers['x-proconsul-omitted']?.toString()
+      return
     } catch (error) {
       const isInterrupted = error instanceof CliError && error.errorCode === 'raft.restore-interrupted'
       if (!isInterrupted || attemptsLeft === 0) throw error
@@ -208,14 +199,10 @@ export async function openFile(path: string): Promise<ReadStream> {
 }
 
 /** Reads the archive in the same way as a restore. */
-async function verify(file: string, format: string | undefined): Promise<ArchiveMeta> {
+async function verify(file: string): Promise<ArchiveMeta> {
   try {
     const { meta, state } = await openArchive(await openFile(file))
-    let first: Buffer | undefined
-    for await (const chunk of state) first ??= chunk
-    if (format === 'consul' && first && !isConsulSnapshot(first)) {
-      throw new Error("the server that answered cannot write Consul's format; upgrade it to 0.3.0")
-    }
+    for await (const _ of state);
     return meta
   } catch (error) {
     throw new CliError(`Error verifying snapshot file: ${(error as Error).message}`)

@@ -34,6 +34,7 @@ export const notificationRoutes: readonly FeatureRoute<NotificationApi, Registry
     {
       permission: 'by-record',
       namespaces: 'each',
+      reportsRejection: true,
       exposes: ['/v1/agent/maintenance', '/v1/agent/service/maintenance/'],
     },
     stamped(

@@ -15,6 +15,7 @@ export const overrideRoutes: readonly FeatureRoute<typeof handlers, RegistryCont
     }),
     ...sharing(
       {
+        reportsRejection: true,
         // A client agent's cache then waits for the write.
         isDiscovery: true,
         exposes: ['/v1/catalog/register', '/v1/agent/maintenance', '/v1/agent/service/maintenance/'],

@@ -445,8 +445,8 @@ export class Swim {
     const peer = this.#roster.get(dead.node)
     if (peer === this.self) return this.#refute(dead.incarnation)
     if (!peer || dead.incarnation < peer.incarnation || isDown(peer)) return
-    // The accuser may have been cut off, so that the member never heard the suspicion. And members of Consul and of
-    // older releases neither wait for a restart nor make a last probe.
+    // The accuser may have been cut off, so that the member never heard the suspicion. And members of Consul
+    // neither wait for a restart nor make a last probe.
     const isHearsay = ![dead.node, this.self.name].includes(dead.from)
     const leftMs = refutationProbes * this.#context.timing.probeIntervalMs - (peer.suspicion?.lastedMs ?? 0)
     if (isHearsay && (leftMs > 0 || isRestarting(peer) || peer.isTcpOnly)) {

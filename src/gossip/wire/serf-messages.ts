@@ -100,7 +100,7 @@ const sharedState = struct({
   partOf: optional('PartOf', uint32),
 })
 export type SharedState = Of<typeof sharedState>
-/** Serf and older releases skip these fields. */
+/** Serf skips these fields. */
 export type ShortJoinFields = Partial<Pick<SharedState, 'acceptsPart' | 'partOf'>>
 
 export function encodeSharedState(state: Omit<SharedState, keyof ShortJoinFields> & ShortJoinFields): Buffer {

@@ -93,7 +93,7 @@ function notFoundReply(name: string, headers: ApiReply['headers'] = {}): ApiRepl
 }
 
 export async function putNamespace(context: NamespaceContext, call: Call): Promise<ApiReply> {
-  const command = putCommandOf(call.request.body, call.rest, context.registry.state.formatLevel)
+  const command = putCommandOf(call.request.body, call.rest)
   const recordId = command.data.name
   const { index, result } = await context.registry.write(command, undefined, {
     guard: call.request.guard,

@@ -1,6 +1,5 @@
 /** Namespaces as callers send and receive them. */
 import { badRequest, failure } from '../../base/failure.ts'
-import { gates } from '../../base/format-level.ts'
 import { metadataFault, metadataPairsMax } from '../../base/rules/metadata.ts'
 import { defaultNamespace } from '../../base/rules/namespace.ts'
 import { MiB } from '../../base/syntax/bytes.ts'
@@ -15,7 +14,7 @@ export interface NamespaceJson {
   readonly ACLs: Readonly<Record<'PolicyDefaults' | 'RoleDefaults', readonly never[]>> | undefined
   readonly Meta: Readonly<Record<string, string>> | undefined
   readonly MaxBytes: number
-  /** Omitted unless it is set, because a server of 0.9.0 refuses a definition that has it. */
+  /** Omitted unless it is set. */
   readonly Production: boolean | undefined
   readonly Usage: UsageJson | undefined
   readonly CreateIndex: number
@@ -77,7 +76,7 @@ const readBody = decode.object({
 })
 
 /** `nameInPath` is empty for a creation. */
-export function putCommandOf(body: Buffer, nameInPath: string, formatLevel: number): PutNamespaceCommand {
+export function putCommandOf(body: Buffer, nameInPath: string): PutNamespaceCommand {
   const {
     Name,
     Description: description,
@@ -102,9 +101,7 @@ export function putCommandOf(body: Buffer, nameInPath: string, formatLevel: numb
   if (maxBytes) checkLimit(name, maxBytes)
   const data = { name, description, meta, echoesAcls: ACLs !== undefined }
   const command = { type: 'put-namespace', data, maxBytes, mustExist: nameInPath !== '' } as const
-  // Below the mark's level, no namespace has one, so a file with `production = false` need not be refused.
-  const hasNothingToRemove = isProduction === false && formatLevel < gates.productionMark
-  return isProduction === undefined || hasNothingToRemove ? command : { ...command, isProduction }
+  return isProduction === undefined ? command : { ...command, isProduction }
 }
 
 function checkMeta(pairs: readonly (readonly [string, string])[]): void {

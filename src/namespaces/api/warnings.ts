@@ -17,7 +17,7 @@ export async function warningsFor(
   const isNew = record.createIndex === record.modifyIndex
   if (!isNew) return overbookedQuota(context)
   const ofAccess = await accessWarnings(context, call.rights, record.name)
-  return [...ofAccess, ...overbookedQuota(context), ...olderAgents(context, call)]
+  return [...ofAccess, ...overbookedQuota(context), ...consulAgents(context, call)]
 }
 
 function overbookedQuota({ namespaces }: NamespaceContext): readonly string[] {
@@ -34,16 +34,17 @@ function overbookedQuota({ namespaces }: NamespaceContext): readonly string[] {
   ]
 }
 
-function olderAgents({ members }: NamespaceContext, { rights }: Call): readonly string[] {
-  const older = members().filter((member) => member.status !== 'left' && !knowsNamespaces(member))
-  if (older.length === 0) return []
-  const names = older
+function consulAgents({ members }: NamespaceContext, { rights }: Call): readonly string[] {
+  const ofConsul = members().filter((member) => member.status !== 'left' && !knowsNamespaces(member))
+  if (ofConsul.length === 0) return []
+  const names = ofConsul
     .map(({ name }) => name)
     .filter((name) => rights.allows('node', 'read', name))
     .toSorted()
     .slice(0, namesMax)
-  const list = names.length < older.length ? [...names, `${older.length - names.length} not shown`] : names
+  const list =
+    names.length < ofConsul.length ? [...names, `${ofConsul.length - names.length} not shown`] : names
   return [
-    `Agents of Consul and of releases before 0.9.0 see only the namespace default. Update them before their programs use another: ${list.join(', ')}.`,
+    `Agents of Consul see only the namespace default. Replace them before their programs use another: ${list.join(', ')}.`,
   ]
 }

@@ -1,5 +1,5 @@
 /** The gossip pool as the catalog of a namespace sees it: only the members whose node it has. */
-import { releaseTag } from '../../agent/membership/tags.ts'
+import { formatTag } from '../../agent/membership/tags.ts'
 import { stopAll } from '../../base/stop.ts'
 import type { PoolMember } from '../../gossip/index.ts'
 import { asClientAgent } from '../../server/leader/catalog-member.ts'
@@ -7,11 +7,8 @@ import type { CatalogMembers } from '../../server/leader/reconcile.ts'
 import { isAgentsNode } from '../../state/catalog/agent-nodes.ts'
 import type { NamespaceRegistry } from './registry.ts'
 
-/** False for Consul's agents, and for releases before 0.9.0. */
-export function knowsNamespaces({ tags }: Pick<PoolMember, 'tags'>): boolean {
-  const [major = 0, minor = 0] = (tags[releaseTag] ?? '').split('.').map(Number)
-  return major > 0 || minor >= 9
-}
+/** False for Consul's agents. */
+export const knowsNamespaces = ({ tags }: Pick<PoolMember, 'tags'>): boolean => formatTag in tags
 
 export function membersIn(
   { state, namespace, newNodes }: Pick<NamespaceRegistry, 'state' | 'namespace' | 'newNodes'>,

@@ -27,7 +27,7 @@ export function startNamespaceTasks(
   const ask = boundTo(registry.namespace, cluster.ask)
   return stopAll([
     ...features.map((feature) => feature.whileServer?.({ ...cluster, ask })),
-    whileLeader(leader.raft, [
+    whileLeader(leader.raft, registry.state, [
       ...expiryTasks(parts),
       ...gossipTasks(parts, versionLimits, membersIn(registry, leader.pool)),
       () => stopAll(features.map((feature) => feature.whileLeader?.(loop.repeat))),

@@ -1,12 +1,12 @@
 /**
- * A server's log in its data directory. Format 2 stores the entries in segment files, and format 1 in LevelDB. Both have a LevelDB
- * directory that records the log's owner and format. It locks out other processes, and makes older releases reject an unknown format.
+ * A server's log in its data directory. The entries are in segment files. A LevelDB directory records the log's owner and format, locks
+ * out other processes, and makes older releases reject an unknown format. A log of format 1 has its entries there too, and is converted.
  */
 import { failure, RegistryError } from '../../base/failure.ts'
 import { invariant } from '../../base/invariant.ts'
 import type { Entry, HardState, LogIndex, ServerId, Term } from '../core/types.ts'
 import type { LogStore, StoredLog } from '../ports.ts'
-import { damageOf } from '../store-errors.ts'
+import { damageOf, shortageOf, systemShortage } from '../store-errors.ts'
 import { databaseFiles, openDatabase, type Database, type Operation } from './leveldb/database.ts'
 import { manifestIn } from './leveldb/journal.ts'
 import { LevelLog } from './level-log.ts'
@@ -29,8 +29,6 @@ export interface LogIdentity {
 export interface LogSettings {
   /** Size of the first file. */
   readonly fileBytes?: number
-  /** For tools that only read the log. */
-  readonly keepsFormat?: boolean
   /** Without these, a damaged log is refused. */
   readonly repair?: RepairSettings
 }
@@ -39,8 +37,6 @@ const newestFormat = 2
 /** Format 2 under repair. Older releases refuse it, since they would vote as if the log were complete. */
 const repairFormat = 255
 const identityKey = Buffer.from('i')
-/** Exists if the log may get the newest format when it is opened. */
-const convertKey = Buffer.from('c')
 const copiedBytes = 1_048_576
 
 type Batch = Parameters<LogStore['persist']>[0]
@@ -53,7 +49,7 @@ export class DiskLog implements LogStore {
   #database: Database | undefined
   /** The identity record in the database. */
   #owner: IdentityRecord | undefined
-  #opened: LevelLog | SegmentedLog | undefined
+  #opened: SegmentedLog | undefined
   /** A batch that is in the log, but whose metadata could not be written. */
   #halfWritten: Batch | undefined
 
@@ -73,12 +69,6 @@ export class DiskLog implements LogStore {
       await this.close()
       throw this.#explained(error)
     }
-  }
-
-  /** Call this when no server in the cluster needs format 1 any more. The log is converted to the newest format at the next start. */
-  async forgetOldReleases(): Promise<void> {
-    if (!(this.#opened instanceof LevelLog)) return
-    await this.#database?.batch([{ type: 'put', key: convertKey, value: Buffer.alloc(0) }], { sync: true })
   }
 
   async persist(batch: Batch): Promise<void> {
@@ -145,7 +135,7 @@ export class DiskLog implements LogStore {
   }
 
   get #checkpoint(): SegmentedLog['checkpoint'] {
-    return this.#opened instanceof SegmentedLog ? this.#opened.checkpoint : undefined
+    return this.#opened?.checkpoint
   }
 
   #save(change: Parameters<Metadata['save']>[0]): Promise<void> {
@@ -161,8 +151,7 @@ export class DiskLog implements LogStore {
   /** Records in the database whether the log is under repair. */
   async #declare({ loss }: HardState): Promise<void> {
     const owner = this.#owner
-    if (!owner || owner.format === 1) return
-    await this.#putOwner({ ...owner, format: loss ? repairFormat : 2 })
+    if (owner) await this.#putOwner({ ...owner, format: loss ? repairFormat : 2 })
   }
 
   async #putOwner(owner: IdentityRecord): Promise<void> {
@@ -191,7 +180,7 @@ export class DiskLog implements LogStore {
     const staysRetired = isRetired === true && keptNode === node && !settings?.acceptsLoss
     await metadata.save({
       node,
-      format: this.#opened instanceof LevelLog ? 1 : 2,
+      format: newestFormat,
       manifest: await manifestIn(this.#folder),
       // The votes and acknowledgements of the retired node do not bind its successor.
       hard:
@@ -210,8 +199,7 @@ export class DiskLog implements LogStore {
   async #openLog(repair: LogRepair | undefined): Promise<StoredLog> {
     const metadata = this.#metadata
     try {
-      this.#opened = await this.#find()
-      if (this.#opened) return await this.#opened.open()
+      await this.#claim()
     } catch (error) {
       const reason = damageOf(this.#explained(error))
       if (reason === undefined || !repair || !this.#isOwn(metadata.facts?.node)) throw error
@@ -266,8 +254,8 @@ export class DiskLog implements LogStore {
     )
   }
 
-  /** Returns a log of format 1, or undefined for format 2. */
-  async #find(): Promise<LevelLog | undefined> {
+  /** Opens the database as this server's, and converts a log of format 1. */
+  async #claim(): Promise<void> {
     const { facts } = this.#metadata
     // Without its journal file, LevelDB would silently lose its newest writes.
     if (facts?.format === 1 && !(await databaseFiles(this.#folder)).some((path) => path.endsWith('.log'))) {
@@ -278,10 +266,7 @@ export class DiskLog implements LogStore {
     const owner = (this.#owner = record ? this.#check(record) : await this.#create(database))
     if (!this.#isOwn(facts?.node)) this.#metadata.forget()
     await this.#putOwner({ ...owner, node: this.#identity.node })
-    if (owner.format !== 1) return undefined
-    const old = new LevelLog(this.#folder, database)
-    const isAllowed = (await database.get(convertKey)) !== undefined && !this.#settings.keepsFormat
-    return isAllowed && (await this.#convert(database, old, owner)) ? undefined : old
+    if (owner.format === 1) await this.#convert(database, { ...owner, node: this.#identity.node })
   }
 
   async #create(database: Database): Promise<IdentityRecord> {
@@ -302,14 +287,19 @@ export class DiskLog implements LogStore {
   }
 
   /** The final write switches to the converted log. After a crash before that write, the next start converts again. */
-  async #convert(database: Database, old: LevelLog, identity: IdentityRecord): Promise<boolean> {
+  async #convert(database: Database, identity: IdentityRecord): Promise<void> {
     const log = this.#files
     try {
-      await copy(old, log)
-    } catch {
-      // The disk has no room for both logs. The server continues with the old one, which also reports its own damage.
+      await copy(new LevelLog(this.#folder, database), log)
+    } catch (error) {
       await log.discard()
-      return false
+      if ((shortageOf(error) ?? systemShortage(error)) !== 'disk-full') throw error
+      const reason = 'it has format 1, and the disk has no room for a converted copy'
+      throw unusable(
+        this.#folder,
+        reason,
+        'free as much space as the directory takes, and start again; no data was lost',
+      )
     }
     await log.close()
     const removed = (await database.keys().all()).map((key): Operation => ({ type: 'del', key }))
@@ -317,7 +307,6 @@ export class DiskLog implements LogStore {
     await database.batch([...removed, putIdentity(converted)], { sync: true })
     this.#owner = converted
     await database.compactRange(Buffer.alloc(0), Buffer.from([0xff]))
-    return true
   }
 
   #check(record: Buffer): IdentityRecord {
@@ -345,10 +334,14 @@ async function copy(old: LevelLog, log: SegmentedLog): Promise<void> {
   const { hard, commit, firstIndex, lastIndex, beforeTerm } = await old.open()
   await log.create()
   await log.reset(firstIndex - 1, beforeTerm, hard)
-  for (let next = firstIndex; next <= lastIndex;) {
-    const entries = await old.read(next, copiedBytes)
-    next += entries.length
-    await log.persist({ hard, truncateFrom: undefined, entries, commit: Math.min(commit, next - 1) })
+  let [entries, bytes] = [[] as Entry[], 0]
+  for await (const block of old.entriesFrom(firstIndex)) {
+    entries.push(...block)
+    bytes += block.reduce((sum, { data }) => sum + data.length, 0)
+    const last = entries.at(-1)?.index
+    if (last === undefined || (bytes < copiedBytes && last < lastIndex)) continue
+    await log.persist({ hard, truncateFrom: undefined, entries, commit: Math.min(commit, last) })
+    ;[entries, bytes] = [[], 0]
   }
 }
 

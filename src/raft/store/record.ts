@@ -41,15 +41,6 @@ export function* blocksOf(entries: readonly Entry[]): Generator<readonly Entry[]
   if (start < entries.length) yield start === 0 ? entries : entries.slice(start)
 }
 
-/** Encodes the index of the first entry, then all entries. There must be at least one. */
-export function encodeBlock(entries: readonly Entry[]): Buffer {
-  const size = entries.reduce((sum, { data }) => sum + entryHeadBytes + data.length, 12)
-  const writer = begin(size)
-  writer.integer((entries[0] as Entry).index)
-  for (const entry of entries) writer.entry(entry)
-  return seal(writer)
-}
-
 /** Returns undefined if the bytes are damaged. The data of the entries is not copied. */
 export function decodeBlock(value: Buffer): Entry[] | undefined {
   const reader = verify(value)
@@ -60,16 +51,6 @@ export function decodeBlock(value: Buffer): Entry[] | undefined {
   return reader.ok && entries.length > 0 ? entries : undefined
 }
 
-export function encodeState({ hard, commit, lastIndex }: StateRecord): Buffer {
-  const votedFor = hard.votedFor ?? ''
-  const writer = begin(32 + Buffer.byteLength(votedFor))
-  writer.integer(hard.term)
-  writer.integer(commit)
-  writer.integer(lastIndex)
-  writer.text(votedFor)
-  return seal(writer)
-}
-
 export function decodeState(value: Buffer): StateRecord | undefined {
   const reader = verify(value)
   if (!reader) return undefined
@@ -78,13 +59,6 @@ export function decodeState(value: Buffer): StateRecord | undefined {
   const lastIndex = reader.integer()
   const votedFor = reader.text() || undefined
   return reader.ok && reader.atEnd ? { hard: { term, votedFor }, commit, lastIndex } : undefined
-}
-
-export function encodeStart({ index, term }: Position): Buffer {
-  const writer = begin(20)
-  writer.integer(index)
-  writer.integer(term)
-  return seal(writer)
 }
 
 export function decodeStart(value: Buffer): Position | undefined {
@@ -115,13 +89,13 @@ export function isIntact(value: Buffer): boolean {
 }
 
 /** Reserves room for the checksum, which `seal` fills in. */
-function begin(size: number): ByteWriter {
+export function begin(size: number): ByteWriter {
   const writer = new ByteWriter(size)
   writer.uint32(0)
   return writer
 }
 
-function seal(writer: ByteWriter): Buffer {
+export function seal(writer: ByteWriter): Buffer {
   const value = writer.written()
   value.writeUInt32BE(crc32(value.subarray(4)))
   return value

@@ -13,7 +13,6 @@ import { SnapshotReceiver, type SnapshotStream } from './snapshot-receiver.ts'
 import { SnapshotSender } from './snapshot-sender.ts'
 import type { PeerCredentials } from '../../rpc/credentials.ts'
 import type { SecuredTarget } from '../../rpc/outgoing-stream.ts'
-import { levelMetadata } from '../../rpc/stream-level.ts'
 
 interface GrpcPeerTransportParts {
   readonly log: Logger
@@ -26,6 +25,8 @@ interface GrpcPeerTransportParts {
   readonly clusterId: () => string | undefined
   /** Whether this server may become a member of that cluster, while it has none. By default the first caller wins. */
   readonly mayJoin?: (clusterId: string, caller: ServerId) => boolean
+  /** Whether Raft may take messages and snapshots from that server now. It keeps trying. By default, all may. */
+  readonly admits?: (caller: ServerId) => boolean
   readonly credentials: PeerCredentials
 }
 
@@ -171,7 +172,7 @@ export class GrpcPeerTransport implements PeerTransport {
   }
 
   #accept(stream: IncomingStream): void {
-    const from = this.#senderOf(stream)
+    const from = this.#senderOf(stream, this.#parts.admits)
     if (from === undefined) return
     const isFirst = stream.metadata.get('lane')[0] !== urgentLane.lane
     if (isFirst) this.#streamEnded(from)
@@ -181,14 +182,17 @@ export class GrpcPeerTransport implements PeerTransport {
   }
 
   #install(stream: SnapshotStream): void {
-    const from = this.#senderOf(stream)
+    const from = this.#senderOf(stream, this.#parts.admits)
     const handlers = this.#handlers
     if (from === undefined || !handlers) return
     this.#snapshots.accept(stream, (snapshot) => handlers.onSnapshot(from, snapshot))
   }
 
   /** Returns the server that opened this stream, or undefined if the stream was refused. */
-  #senderOf(stream: IncomingStream | SnapshotStream): ServerId | undefined {
+  #senderOf(
+    stream: IncomingStream | SnapshotStream,
+    admits?: (caller: ServerId) => boolean,
+  ): ServerId | undefined {
     // Errors caused by the caller need no handling, since `cancelled` reports the end of the stream.
     stream.on('error', () => {})
     if (!this.#handlers) {
@@ -206,8 +210,12 @@ export class GrpcPeerTransport implements PeerTransport {
       refuse(stream, status.FAILED_PRECONDITION, reason)
       return undefined
     }
+    if (admits?.(caller.from as ServerId) === false) {
+      refuse(stream, status.UNAVAILABLE, 'this server does not take messages from that one yet')
+      return undefined
+    }
     this.#joinedClusterId ??= caller.clusterId
-    stream.sendMetadata(Metadata.fromHttp2Headers(levelMetadata))
+    stream.sendMetadata(new Metadata())
     return caller.from
   }
 

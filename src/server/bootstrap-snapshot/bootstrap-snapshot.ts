@@ -17,8 +17,7 @@ import { snapshotTag } from '../../agent/membership/tags.ts'
 import { replyOf } from '../../ports/request.ts'
 import type { Layer } from '../../ports/route.ts'
 import type { SnapshotFile, SnapshotFileReader, SnapshotPaths } from '../../ports/own-server.ts'
-import type { RaftServer } from '../../raft/index.ts'
-import { formatLosses, type StateStore } from '../../state/index.ts'
+import type { StateStore } from '../../state/index.ts'
 import type { LeaderDuty } from '../leader/leader.ts'
 import { formatFloor, noFloor } from '../quota/capacity.ts'
 import type { TaggedPool } from '../quota/shared-quota.ts'
@@ -37,9 +36,8 @@ interface Parts {
   readonly paths: SnapshotPaths | undefined
   readonly read: SnapshotFileReader
   readonly hasAccessControl: boolean
-  readonly raft: Pick<RaftServer, 'status'>
   readonly state: StateStore
-  readonly servers: Pick<ServerDirectory, 'alive' | 'byId'>
+  readonly servers: Pick<ServerDirectory, 'alive'>
   readonly clock: Clock
   readonly log: Logger
 }
@@ -146,8 +144,7 @@ export class BootstrapSnapshot {
       const file = this.#file
       let delayMs = lookEveryMs
       try {
-        if (file && describeSnapshots(founders) === undefined && this.#hasItsLevel())
-          await this.#restore(file, registry, leading)
+        if (file && describeSnapshots(founders) === undefined) await this.#restore(file, registry, leading)
       } catch (error) {
         if (!leaderMoved(error) && !leading.cancelled) {
           this.#failure = `cannot restore bootstrap_snapshot ${file?.paths.file}: ${(error as Error).message}`
@@ -157,15 +154,6 @@ export class BootstrapSnapshot {
       if (this.isAwaited()) await pause(clock, delayMs, leading)
     }
     this.#failure = undefined
-  }
-
-  /** Before the level has risen, a restore would leave out records. */
-  #hasItsLevel(): boolean {
-    const { raft, servers, state } = this.#parts
-    const levels = raft.status().configuration.servers.map(({ id }) => servers.byId(id)?.formatLevel)
-    return (
-      levels.every((level) => level !== undefined) && state.formatLevel >= Math.min(newestLevel, ...levels)
-    )
   }
 
   async #restore({ paths, tag }: OwnFile, registry: Restorer, leading: Cancellation): Promise<void> {
@@ -181,16 +169,14 @@ export class BootstrapSnapshot {
       const { savedAtMs } = snapshot
       const fields = { file: paths.file, ...(savedAtMs && { saved: new Date(savedAtMs).toISOString() }) }
       log.info('restoring bootstrap_snapshot', fields)
-      const { losses } = await registry.restore(agreed(snapshot), { metadata })
+      await registry.restore(agreed(snapshot), { metadata })
       this.#awaitedAtMs = clock.nowMs()
       log.info('restored bootstrap_snapshot; the cluster is serving requests', fields)
-      const [unsupported, tooNew] = [snapshot.omitted(), formatLosses(losses)]
+      const unsupported = snapshot.omitted()
       if (unsupported)
         log.warn('restored a Consul snapshot, skipping unsupported records', {
           omitted: unsupported,
         })
-      if (tooNew)
-        log.warn('restored a snapshot, skipping data that needs a higher format level', { omitted: tooNew })
     })
     this.#warnOfAccess()
   }

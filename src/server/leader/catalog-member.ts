@@ -16,7 +16,6 @@ import type {
 import type { PoolMember } from '../../gossip/index.ts'
 import { serverOf } from '../../agent/membership/tags.ts'
 import { healthCheck, serfHealth } from '../../state/catalog/serf-health.ts'
-import { levelOf } from '../../state/commands/core-commands.ts'
 
 export { serfHealth }
 
@@ -75,7 +74,7 @@ function isRevived(state: StateReader, { name, address, meta }: NodeRecord, memb
   return address === member.host && !isMonitored && !healthOf(state, name)
 }
 
-/** Removes the checks with which a leader of 0.6.0 held back unconfirmed instances. */
+/** Data of 0.6.0 may have checks with which its leader held back unconfirmed instances. Nothing else would remove them. */
 export function leftoverMarks(state: StateReader, node: string): readonly Command[] {
   const marks = state
     .registeredChecks(node)
@@ -101,8 +100,7 @@ export function absentCommand(
   if (health.isFromConsul) return withoutConsulServer(state, known)
   if (!gone) return failedCommand(state, known.node)
   // Instances that are healthy in a restored backup would appear to have stopped normally.
-  const needsCause =
-    isLost && health.status !== 'critical' && state.formatLevel >= levelOf('deregister-with-cause')
+  const needsCause = isLost && health.status !== 'critical'
   const removal = removeNode(known.node.name)
   return needsCause ? { ...removal, type: 'deregister-with-cause', ending: unknownToGossip } : removal
 }

@@ -6,10 +6,9 @@
  * instance that a restore has revived, which would then stay healthy for good. So the leader, which sees
  * everything, removes what the agent *owns* and no longer lists. An agent owns what it has written or listed.
  */
-import { gates } from '../../base/format-level.ts'
 import { wiped, type Inventory, type NodeStanding } from '../../ports/agent-sync.ts'
 import { serfHealth } from '../../state/catalog/serf-health.ts'
-import { levelOf, type Command, type ServiceRecord, type StateReader } from '../../state/index.ts'
+import type { Command, ServiceRecord, StateReader } from '../../state/index.ts'
 
 /** Without the service `consul`, which the leader registers for servers, and no agent lists. */
 export function instancesOn(state: StateReader, node: string): readonly ServiceRecord[] {
@@ -34,19 +33,14 @@ type Entry = Pick<ServiceRecord, 'id' | 'isOwned'>
 export function inventoryCommands(
   state: StateReader,
   node: string,
-  { serviceIds, checkIds, hasLostData, isFirst }: Inventory,
+  { serviceIds, checkIds, hasLostData }: Inventory,
   { isReplaced }: { readonly isReplaced: boolean },
 ): readonly Command[] {
   const isFailed = standingOf(state, node) === 'failed'
-  const hasOwnership = state.formatLevel >= gates.ownership
   // Nothing of a reinstalled host's predecessor runs any more. An empty data directory alone does not prove
   // that, because it also follows a move from Consul.
   const isReinstalled = isReplaced || (isFailed && hasLostData)
-  // At older format levels nothing is owned, so an instance that a restarted agent has lost would return with
-  // its node. There, the first inventory after a failure removes all unlisted instances. It spares checks: a
-  // critical one that somebody else has added must keep holding back traffic.
-  const losesUnowned = isReinstalled || (isFailed && isFirst && !hasOwnership)
-  const services = sortOut(instancesOn(state, node), new Set(serviceIds), losesUnowned)
+  const services = sortOut(instancesOn(state, node), new Set(serviceIds), isReinstalled)
   const gone = new Set(services.stale)
   const stored = state.registeredChecks(node).run().value
   const checks = sortOut(
@@ -57,8 +51,7 @@ export function inventoryCommands(
   )
   // Instances that were lost with the data directory should count as failed. The history infers that if their
   // node has failed. Otherwise they would appear to have stopped normally, so the removal says why.
-  const needsCause =
-    (hasLostData || isReplaced) && !isFailed && state.formatLevel >= levelOf('deregister-with-cause')
+  const needsCause = (hasLostData || isReplaced) && !isFailed
   const removal = needsCause
     ? ({ type: 'deregister-with-cause', ending: wiped } as const)
     : ({ type: 'deregister' } as const)
@@ -66,7 +59,7 @@ export function inventoryCommands(
     ...services.stale.map((serviceId) => ({ ...removal, node, serviceId, checkId: '' })),
     ...checks.stale.map((checkId) => ({ type: 'deregister' as const, node, serviceId: '', checkId })),
   ]
-  if (hasOwnership && services.unowned.length + checks.unowned.length > 0)
+  if (services.unowned.length + checks.unowned.length > 0)
     commands.push({ type: 'claim-entries', node, serviceIds: services.unowned, checkIds: checks.unowned })
   return commands
 }

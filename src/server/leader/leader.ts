@@ -1,10 +1,11 @@
 /** What a server does while it leads, besides replication. */
 import type { Clock } from '../../base/clock.ts'
+import { floorLevel } from '../../base/format-level.ts'
 import type { Logger } from '../../base/logger.ts'
 import { stopAll, type Stop } from '../../base/stop.ts'
 import type { GossipPool } from '../../gossip/index.ts'
-import type { RaftServer, RaftStatus } from '../../raft/index.ts'
-import { metadataTopic, type StateReader, type VersionLimits } from '../../state/index.ts'
+import type { RaftServer } from '../../raft/index.ts'
+import { formatLevelTopic, metadataTopic, type StateReader, type VersionLimits } from '../../state/index.ts'
 import type { SyncRequestPacer } from '../../agent/membership/sync-request-pacer.ts'
 import { announceLeader } from '../../agent/membership/user-events.ts'
 import type { Autopilot } from '../raft-group/autopilot.ts'
@@ -19,24 +20,26 @@ import type { Repeat } from './task-loop.ts'
 import { limitVersions } from './version-limits.ts'
 import type { WriteBudget } from './write-budget.ts'
 
-/** Starts when this server has become the leader and has applied its log. */
+/** Starts when this server has become the leader, has applied its log, and has raised old data to the floor. */
 export type LeaderDuty = () => Stop
 
 /** Starts the tasks at each election that this server wins, and stops them when it no longer leads. */
 export function whileLeader(
   raft: Pick<RaftServer, 'status' | 'onStatus'>,
+  state: StateReader,
   tasks: readonly LeaderDuty[],
 ): Stop {
   let isLeading = false
   let stopTasks: Stop | undefined
-  const update = ({ role, ready }: RaftStatus): void => {
-    if (isLeading === (role === 'leader' && ready)) return
+  const update = (): void => {
+    const { role, ready } = raft.status()
+    if (isLeading === (role === 'leader' && ready && state.formatLevel >= floorLevel)) return
     isLeading = !isLeading
     stopTasks?.()
     stopTasks = isLeading ? stopAll(tasks.map((start) => start())) : undefined
   }
-  const unsubscribe = raft.onStatus(update)
-  update(raft.status())
+  const unsubscribe = stopAll([raft.onStatus(update), onChange(state, [formatLevelTopic], update)])
+  update()
   return stopAll([() => stopTasks?.(), unsubscribe])
 }
 

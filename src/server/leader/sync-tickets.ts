@@ -55,7 +55,7 @@ interface Holder {
  *
  * - `confirming`: gossip saw the process of this failed node before its ticket, and its inventory is to come.
  * - `sufficient`: it adds the node and its entries, but cannot confirm a return.
- * - `insufficient`: it is no start, or its agent does not tell. Or its token may not add the node, so its
+ * - `insufficient`: it is no start. Or its token may not add the node, so its
  *   services are refused until the leader has done that.
  */
 export type FirstSync = 'no-ticket' | 'insufficient' | 'sufficient' | 'confirming'
@@ -144,7 +144,7 @@ export class SyncTickets implements AgentSync {
     if (isOutsideDefault || !startRounds?.isWaiting(node)) return undefined
     const { catalog } = registry.state
     const stored = catalog.nodeRecord(node)
-    // An agent of 0.10.0 adds its node without waiting, but a session also needs the leader's check.
+    // An agent whose ticket came before the storm has added its node, but a session also needs the leader's check.
     const isHeldBack = !stored || (stored.id === member(node)?.tags['id'] && !catalog.check(node, serfHealth))
     return isHeldBack ? this.#addNode(node).then(() => this.addedEarly.notify(node)) : undefined
   }

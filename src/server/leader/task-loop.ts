@@ -15,8 +15,6 @@ import { leaderMoved } from '../registry.ts'
 export interface LeaderTask {
   /** Completes the warning "could not …". */
   readonly purpose: string
-  /** The task does not run below this format level. */
-  readonly level?: number
   /** A change to these topics triggers a pass, as do a restore and a new format level. */
   readonly topics?: readonly Topic[]
   /** The shortest time between two passes. It is read after each. */
@@ -33,7 +31,7 @@ export interface LeaderTask {
 export type Repeat = (task: LeaderTask) => Stop
 
 interface LoopParts {
-  readonly state: Pick<StateReader, 'watch' | 'formatLevel'>
+  readonly state: Pick<StateReader, 'watch'>
   readonly clock: Clock
   readonly log: Logger
 }
@@ -70,7 +68,7 @@ export class TaskLoop {
 
   async #run(task: LeaderTask, leading: Cancellation): Promise<void> {
     const { state, clock } = this.#parts
-    const { level = 0, topics = [] } = task
+    const { topics = [] } = task
     let rest = new Cancellation()
     const wake = (): void => rest.cancel()
     leading.onCancel(stopAll([wake, task.start?.(wake), () => this.#failing.delete(task)]))
@@ -81,7 +79,7 @@ export class TaskLoop {
       const unwatch = state.watch([formatLevelTopic, ...topics], wake)
       let dueMs: number | void
       try {
-        dueMs = state.formatLevel < level ? undefined : await task.run(leading)
+        dueMs = await task.run(leading)
         failures = 0
         if (!leading.cancelled) this.#report(task, undefined)
       } catch (error) {

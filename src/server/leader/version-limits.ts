@@ -4,7 +4,7 @@
  */
 import type { GossipPool, PoolMember } from '../../gossip/index.ts'
 import type { Registry } from '../../ports/registry.ts'
-import { levelOf, type VersionLimits } from '../../state/index.ts'
+import type { VersionLimits } from '../../state/index.ts'
 import { namespacesTopic } from '../../state/topics.ts'
 import { serverOf } from '../../agent/membership/tags.ts'
 import { onChange, type Job } from './passes.ts'
@@ -21,8 +21,7 @@ export function limitVersions({ registry, pool }: Parts, own: VersionLimits): Jo
     start: (wake) => onChange(registry.state, [namespacesTopic], wake),
     onMember: ({ member }) => serverOf(member) !== undefined,
     async run(pass) {
-      const { versionLimits: current, formatLevel, historyShare, versionBytesMax } = registry.state
-      if (formatLevel < levelOf('limit-key-versions')) return
+      const { versionLimits: current, historyShare, versionBytesMax } = registry.state
       const { perKey, bytes } = sharedLimits(own, pool.members())
       const configured = { perKey, bytes: Math.ceil(bytes * historyShare) }
       // A server with higher limits may still appear. It could not lift the namespace's own limit.

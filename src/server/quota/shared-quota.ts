@@ -1,5 +1,4 @@
 /** Announces the capacity of this server, and derives the quota of the cluster from those of all voters. */
-import { gates } from '../../base/format-level.ts'
 import type { GossipPool } from '../../gossip/index.ts'
 import type { RaftServer } from '../../raft/index.ts'
 import type { StateReader } from '../../state/index.ts'
@@ -26,7 +25,7 @@ export type TaggedPool = Pick<GossipPool, 'self' | 'setTags'>
 
 export interface SharedQuotaParts {
   readonly raft: Pick<RaftServer, 'status'>
-  readonly state: Pick<StateReader, 'metadata' | 'formatLevel' | 'catalog'>
+  readonly state: Pick<StateReader, 'metadata' | 'catalog'>
   /** What counts against the quota. */
   readonly stores: Pick<StateReader, 'usage'>
   readonly servers: Pick<ServerDirectory, 'all' | 'nameOf'>
@@ -76,7 +75,7 @@ export class SharedQuota {
   /** The value for the metadata `quota-floor`, if the leader should write it now. */
   floorToRecord(): string | undefined {
     const { state } = this.#parts
-    if (state.formatLevel < gates.sharedQuota || state.metadata('quota-floor') !== undefined) return undefined
+    if (state.metadata('quota-floor') !== undefined) return undefined
     return formatFloor(this.#floor(this.#voters()))
   }
 
@@ -118,8 +117,6 @@ export class SharedQuota {
     const { raft, state } = this.#parts
     const recorded = state.metadata('quota-floor')
     if (recorded !== undefined) return parseFloor(recorded)
-    // A leader of an older release lets the state grow without a limit.
-    if (voters.some(({ isLeader, capacity }) => isLeader && !capacity)) this.#pendingFloor = undefined
     const { recordBytes, historyBytes } = this.#parts.stores.usage()
     const floor = this.#pendingFloor ?? floorFor(recordBytes + historyBytes, voters)
     const { role, ready } = raft.status()

@@ -1,4 +1,4 @@
-/** Compares the wall clock of this server with those of the voters. 0.5.0 servers do not report theirs. */
+/** Compares the wall clock of this server with those of the voters. */
 import type { ServerDirectory } from '../../agent/membership/server-directory.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { Condition } from '../../base/condition.ts'

@@ -5,7 +5,7 @@
  */
 import type { Clock } from '../../base/clock.ts'
 import { failure } from '../../base/failure.ts'
-import { newestLevel } from '../../base/format-level.ts'
+import { floorLevel, newestLevel } from '../../base/format-level.ts'
 import { debounce } from '../../base/debounce.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { RaftServer } from '../../raft/index.ts'
@@ -61,8 +61,9 @@ export class FormatLevels {
    */
   require(level: number): void {
     const { raft, state } = this.#parts
-    if (level <= state.formatLevel) return
-    if (raft.status().role !== 'leader') throw failure('raft.not-leader')
+    if (Math.max(level, floorLevel) <= state.formatLevel) return
+    // A leader is about to reach the floor, so the caller retries as during an election.
+    if (raft.status().role !== 'leader' || state.formatLevel < floorLevel) throw failure('raft.not-leader')
     const servers = this.#below(level)
     throw failure('cluster.too-old', { level, current: state.formatLevel, servers })
   }

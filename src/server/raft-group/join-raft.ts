@@ -20,7 +20,6 @@ import { stateMachine } from '../machine.ts'
 import type { Agreement } from './agreement/agreement.ts'
 import { warnOfConsulData } from './consul-data.ts'
 import { saveRecording } from './evidence.ts'
-import { convertWhenPossible } from './log-format.ts'
 import { markLog, refuseLostLog } from './log-marker.ts'
 import { measuredMachine, measuredSnapshots, measuredTransport } from './measured-parts.ts'
 import { recordOrigin } from './origin.ts'
@@ -42,10 +41,15 @@ export interface RaftNodeParts {
   readonly onFatal: (error: Error) => void
 }
 
+interface Observers {
+  readonly timeline: Timeline
+  readonly agreement: Agreement
+  readonly admits: (id: string) => boolean
+}
+
 export async function joinRaft(
   parts: RaftNodeParts,
-  timeline: Timeline,
-  agreement: Agreement,
+  { timeline, agreement, admits }: Observers,
 ): Promise<RaftServer> {
   const { config, nodeId, grpc, state, onFatal } = parts
   const { clock, random, log, metrics } = parts.tools
@@ -54,7 +58,14 @@ export async function joinRaft(
   const identity = { node: nodeId, cluster: config.datacenter }
   const addressOf = (id: string, configured: string): string => servers.addressOf(id, configured)
   const clusterId = (): string | undefined => state.metadata('cluster-id')
-  const transportParts = { log: raftLog, addressOf, clusterId, mayJoin: agreement.mayJoin, credentials }
+  const transportParts = {
+    log: raftLog,
+    addressOf,
+    clusterId,
+    mayJoin: agreement.mayJoin,
+    admits,
+    credentials,
+  }
   const transport = new GrpcPeerTransport(transportParts, identity)
   transport.addTo(grpc)
   const { dataDir } = config
@@ -109,6 +120,5 @@ export async function joinRaft(
   if (dataDir !== undefined) await markLog({ dataDir, nodeId }, log)
   await recordOrigin(config, nodeId, log)
   if (dataDir !== undefined && recovered) finishRecovery(raft, recovered, { dataDir, log })
-  if (disk) convertWhenPossible(disk, state, raftLog)
   return raft
 }

@@ -1,18 +1,14 @@
 /** An operator's `leave`. The leader demotes one server at a time, so two that leave at once cannot both count on the other. */
 import { publishTag, stoppingTag } from '../../agent/membership/tags.ts'
 import { failure } from '../../base/failure.ts'
-import { gates } from '../../base/format-level.ts'
 import { handoverMsMax } from '../../base/rules/handover.ts'
 import type { LanPool } from '../../ports/own-server.ts'
-import type { StateReader } from '../../state/index.ts'
 import { refuseLoss, resign, type LossParts } from './departure.ts'
 import { announceStop, prepareStop, type StopParts } from './orderly-stop.ts'
 import { votes } from './raft-members.ts'
 import { statusChange } from './status-change.ts'
 
-interface LeaveParts extends StopParts, Pick<LossParts, 'ask'> {
-  readonly state: Pick<StateReader, 'formatLevel'>
-}
+type LeaveParts = StopParts & Pick<LossParts, 'ask'>
 
 const lookEveryMs = 250
 
@@ -22,7 +18,6 @@ export async function prepareLeave(parts: LeaveParts, pool: LanPool, force: bool
   if (voters.length <= 1) await prepareStop(parts, pool, false)
   if (voters.length <= 1 || force) return
   await refuseLoss(parts)
-  if (parts.state.formatLevel < gates.leaveByLeader) return
   await announceStop(parts, pool, 'retires')
   try {
     await untilDemoted(parts)

@@ -131,7 +131,7 @@ interface LogLocation {
 }
 
 async function readLog({ dataDir, folder, id, datacenter }: LogLocation): Promise<RaftData> {
-  const store = new DiskLog(folder, { node: id, cluster: datacenter }, { keepsFormat: true })
+  const store = new DiskLog(folder, { node: id, cluster: datacenter })
   try {
     const { lastIndex, commit, configuration } = await store.open()
     const lastTerm = await store.term(lastIndex)

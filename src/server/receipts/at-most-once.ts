@@ -13,7 +13,7 @@
 import { hash } from 'node:crypto'
 import { withNamespacePrefix } from '../../base/rules/namespace.ts'
 import { failure, isFailure } from '../../base/failure.ts'
-import { gates } from '../../base/format-level.ts'
+import { floorLevel } from '../../base/format-level.ts'
 import { TransientMap } from '../../base/transient-map.ts'
 import { isInDoubt, replyOf, type ApiReply } from '../../ports/request.ts'
 import { retryPolicyOf, type ClassifiedHandler, type ClassifiedRequest } from '../../ports/route.ts'
@@ -33,9 +33,9 @@ export function commitOf({ raft, state }: StampParts): Commit | undefined {
   return cluster === undefined ? undefined : { cluster, position: raft.status().commit }
 }
 
-/** Below this format level, some server may be unable to read a log entry with a stamp. */
+/** Below the floor, the leader may be one of 0.11.0 that takes no stamps. */
 const stampedCluster = (state: StampParts['state']): string | undefined =>
-  state.formatLevel >= gates.stamps ? state.metadata('cluster-id') : undefined
+  state.formatLevel >= floorLevel ? state.metadata('cluster-id') : undefined
 
 /** A receipt answers only the same endpoint and token, and the log does not reveal the ID that obtains it. */
 const keyOf = ({ method, namespace, path, headers }: ClassifiedRequest, { id }: Stamp): string =>

@@ -1,5 +1,4 @@
 import { Packr, RESERVE_START_SPACE } from 'msgpackr'
-import { firstLevel, gates } from '../../base/format-level.ts'
 import type { Author } from '../author.ts'
 import { Schema } from '../schema/schema.ts'
 import type { Command, RegisterCommand } from './command.ts'
@@ -41,14 +40,12 @@ export interface EntryStamp {
 const packr = new Packr({ useRecords: false })
 
 /**
- * The same command always gives the same bytes. The caller may keep the buffer. `writtenAt` is in seconds since 1970, and
- * requires the level of `limit-key-versions`. `formatLevel` is that of the cluster. Commands of tables need the `schema`.
- * A `stamp` requires `writtenAt` and `gates.stamps`.
+ * The same command always gives the same bytes. The caller may keep the buffer. `writtenAt` is in seconds since 1970.
+ * Commands of tables need the `schema`, and a `stamp` needs `writtenAt`.
  */
 export function encodeCommand(
   command: Command,
   writtenAt?: number,
-  formatLevel = firstLevel,
   schema = noTables,
   stamp?: EntryStamp,
 ): Buffer {
@@ -60,7 +57,7 @@ export function encodeCommand(
     const body: AgentRegistrationBody = [command.byAgent === 'keep-tags', rowOf(command) ?? command]
     return encode(agentRegistration, body, writtenAt, stamp)
   }
-  if (command.type === 'register' && formatLevel >= gates.registrationRows) {
+  if (command.type === 'register') {
     const row = rowOf(command)
     if (row) return encode(registrationRow, row, writtenAt, stamp)
   }
@@ -149,7 +146,7 @@ function encode(type: number, body: unknown, writtenAt?: number, stamp?: EntrySt
   return bytes
 }
 
-/** Requires `gates.authors`. Copies the entry, because the packer reserves at most 255 bytes before a body. */
+/** Copies the entry, because the packer reserves at most 255 bytes before a body. */
 export function withAuthor(timedEntry: Buffer, author: Author): Buffer {
   const length = Buffer.byteLength(author)
   const bytes = Buffer.allocUnsafe(timedEntry.length + authorStart - timeBytes + length)

@@ -25,7 +25,7 @@ export interface RegisterCommand {
   readonly skipNodeUpdate: boolean
   readonly service: ServiceData | undefined
   readonly checks: readonly CheckData[]
-  /** The node's agent writes this, and then owns the entries. Needs `gates.ownership`. */
+  /** The node's agent writes this, and then owns the entries. */
   readonly byAgent?: 'set-tags' | 'keep-tags'
 }
 

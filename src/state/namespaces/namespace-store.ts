@@ -1,6 +1,5 @@
 /** The store of a namespace other than `default`. This class has all that it reads of the root, the store of `default`. */
 import type { Coordinate } from '../../base/coordinate.ts'
-import { gates } from '../../base/format-level.ts'
 import { stopAll, type Stop } from '../../base/stop.ts'
 import { StateStore, type AccessReader, type Author, type SetMetadataCommand, type Topic } from '../index.ts'
 import { namespacesTopic } from '../topics.ts'
@@ -85,7 +84,7 @@ export class NamespaceStore extends StateStore {
    */
   override get versionBytesMax(): number {
     const maxBytes = this.#root.table(namespaceTable).rows().get(this.name)?.maxBytes
-    return maxBytes && this.formatLevel >= gates.namespaceVersionBytes ? Math.floor(maxBytes / 2) : Infinity
+    return maxBytes ? Math.floor(maxBytes / 2) : Infinity
   }
 
   override metadata(key: SetMetadataCommand['key']): string | undefined {

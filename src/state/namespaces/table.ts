@@ -1,5 +1,4 @@
 /** The list of namespaces, which the store of `default` holds. Pure. */
-import { gates } from '../../base/format-level.ts'
 import { defaultNamespace, namespacesMax } from '../../base/rules/namespace.ts'
 import { field, internal, optional, record, stamps } from '../../records/record.ts'
 import { count, flag, labels, text, type TypeOf } from '../../records/types.ts'
@@ -44,15 +43,9 @@ declare module '../commands/command.ts' {
   }
 }
 
-/** A server of 0.9.0 would ignore the mark, and then delete a namespace that the other servers keep. */
-const levelOf = ({ isProduction }: { readonly isProduction?: boolean }): number =>
-  isProduction === undefined ? gates.namespaces : gates.productionMark
-
 const putNamespace: CommandDeclaration<PutNamespaceCommand> = {
   type: 'put-namespace',
   number: 195,
-  level: gates.namespaces,
-  levelFor: levelOf,
   growth: ({ data }, state) => state.rows(namespaceTable).growth([{ ...data, maxBytes: 0 }], []),
   apply({ data, maxBytes, isProduction, mustExist }, state, index) {
     const rows = state.rows(namespaceTable)
@@ -63,7 +56,7 @@ const putNamespace: CommandDeclaration<PutNamespaceCommand> = {
       const limit = `a datacenter has at most ${namespacesMax} namespaces besides default`
       return { refused: `Cannot create namespace "${data.name}": ${limit}; delete one first` }
     }
-    // The state hash covers every key, so an unmarked record must lack this one, as it does in 0.9.0.
+    // The state hash covers every key, so an unmarked record must lack this one, as in older logs.
     const mark = (isProduction ?? old?.isProduction) ? { isProduction: true } : {}
     rows.put({ ...data, maxBytes: maxBytes ?? old?.maxBytes ?? 0, ...mark }, index)
     return { done: true }
@@ -73,7 +66,6 @@ const putNamespace: CommandDeclaration<PutNamespaceCommand> = {
 const deleteNamespace: CommandDeclaration<DeleteNamespaceCommand> = {
   type: 'delete-namespace',
   number: 196,
-  level: gates.namespaces,
   growth: () => 0,
   apply({ name }, state, index) {
     const rows = state.rows(namespaceTable)
@@ -91,8 +83,6 @@ export const namespaceTable: Table<NamespaceRecord, never, never> = table<Namesp
   key: ({ name }) => name,
   command: [putNamespace, deleteNamespace],
   snapshotKind: 195,
-  level: gates.namespaces,
-  levelOf,
   consul: 'none',
   decodedAs: 'Namespace',
 })

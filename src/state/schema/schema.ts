@@ -1,13 +1,7 @@
-import { firstLevel, newestLevel, gates } from '../../base/format-level.ts'
+import { firstLevel, newestLevel } from '../../base/format-level.ts'
 import { coreConsulTypes } from '../../records/consul-types.ts'
 import type { Command, RegisterCommand, TableCommand } from '../commands/command.ts'
-import {
-  coreCommands,
-  hasLevel4Service,
-  isCoreType,
-  levelOf,
-  otherNumbers,
-} from '../commands/core-commands.ts'
+import { coreCommands, isCoreType, otherNumbers } from '../commands/core-commands.ts'
 import type { Topic } from '../reader.ts'
 import { blockKind, kinds, levelOfKind, sectionKind } from '../snapshot/snapshot-format.ts'
 import { permanentTopics } from '../topics.ts'
@@ -82,14 +76,7 @@ export class Schema {
 
   /** The format level that the cluster must have before the command may be written to the log. */
   levelOf(type: Command['type']): number {
-    return isCoreType(type) ? levelOf(type) : (this.command(type).level ?? firstLevel)
-  }
-
-  /** Like `levelOf`, for a command whose content may need a higher level than its type. */
-  levelFor(command: Command): number {
-    if (command.type === 'register' && command.byAgent) return gates.ownership
-    if (hasLevel4Service(command)) return gates.serviceFields
-    return this.#byType.get(command.type)?.levelFor?.(command as TableCommand) ?? this.levelOf(command.type)
+    return (isCoreType(type) ? coreCommands[type] : this.command(type)).level ?? firstLevel
   }
 }
 

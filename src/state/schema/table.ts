@@ -79,8 +79,6 @@ export interface CommandDeclaration<Own extends TableCommand = TableCommand> {
   readonly number: number
   /** The format level that the command needs, if that is above `floorLevel`. */
   readonly level?: number | undefined
-  /** The level that a command needs if it has a field of a later level. */
-  levelFor?(command: Own): number
   /** Measures how long the write took. */
   readonly meter?: MeterName | undefined
   /** Pure. A rejection is a result, and changes nothing. */
@@ -170,10 +168,6 @@ type Declaration<Row, Unique extends string, Group extends string> = Writes<Row>
   readonly snapshotKind: number
   /** The format level that introduced the table, if that is above `floorLevel`, or if the table has `onLevelReached`. */
   readonly level?: number
-  /** The level that a record needs if it has a field of a later level. A cluster below it refuses to restore them. */
-  readonly levelOf?: (record: Row) => number
-  /** The level of each later field that a record can do without. A cluster below it restores the record without the field. */
-  readonly dispensable?: Readonly<Record<string, number>>
   /** With `none`, snapshots for Consul leave the records out, and count them for the user. */
   readonly consul: ConsulForm<Row> | 'none'
   /** What users lose with the records, in the plural, if the name of the table does not make that clear. */
@@ -223,9 +217,9 @@ type Declaration<Row, Unique extends string, Group extends string> = Writes<Row>
   readonly onRecordChange?: Readonly<
     Record<string, (change: RecordChange<never>, state: StateWriter) => void>
   >
-  /** The quota counts the records as history. `migrate` ignores them, and so does a restore below their format level. */
+  /** The quota counts the records as history. `migrate` ignores them. */
   readonly isHistory?: true
-  /** The leader derives the records. A restore below their format level ignores them, and so does `migrate` without its option. */
+  /** The leader derives the records. `migrate` ignores them without its option, and a snapshot for an older Consul may omit them. */
   readonly isDerived?: true
   /** A restore gives the whole table the latest index instead of the saved one, for readers that ignore lower indexes. */
   readonly isNewAfterRestore?: true
@@ -253,8 +247,6 @@ type Declaration<Row, Unique extends string, Group extends string> = Writes<Row>
   readonly conflictsWithRestore?: (command: Command, recordCount: number) => boolean
   /** A namespace with such a record is only deleted by force. */
   readonly keepsNamespace?: true
-  /** The format level from which `afterRestore` applies, if that is above the level of the table. */
-  readonly afterRestoreLevel?: number
   /** See `customTable`. */
   readonly store?: StoreRef<CustomStore>['store']
   /** How `migrate` compares the records of two clusters. */
@@ -288,11 +280,8 @@ type CustomDeclaration<Row, Store extends CustomStore> = StoreRef<Store> &
     | 'consul'
     | 'decodedAs'
     | 'isHistory'
-    | 'levelOf'
-    | 'dispensable'
     | 'onRecordChange'
     | 'afterRestore'
-    | 'afterRestoreLevel'
   >
 
 /** Declares a table without keys and commands. Hooks and commands of other tables change it through `state.store`. */

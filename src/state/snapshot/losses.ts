@@ -1,4 +1,4 @@
-/** Counts what a snapshot loses in the format of Consul or at a lower format level, so that this can be reported to users. */
+/** Counts what a snapshot loses in the format of Consul, so that this can be reported to users. */
 import type { Table } from '../schema/table.ts'
 
 /** The number of lost records, by what users call them. */

@@ -1,21 +1,16 @@
 /**
  * A snapshot of another cluster, or of this one before it was set up again, may contain indexes that our log has not reached. Later
  * writes must not appear older than the restored data, and clients may use the indexes for check-and-set. They are therefore preserved,
- * and all later entries are counted from there (`indexOffset`). Clusters with format level 1 do not support such an offset: there, the
- * indexes are lowered.
+ * and all later entries are counted from there (`indexOffset`).
  */
-import { gates } from '../../base/format-level.ts'
 import { failure } from '../../base/failure.ts'
-import { withoutLevel4Fields, withSentProxy } from '../../records/service.ts'
-import { levelOf } from '../commands/core-commands.ts'
+import { withSentProxy } from '../../records/service.ts'
 import { BlockWriter } from './blocks.ts'
 import { encodeFrames, type Frame } from './frames.ts'
-import { countLoss, lossOf, lostVersions, type Losses } from './losses.ts'
-import type { AutopilotRecord, CheckRecord, LockDelay, ServiceRecord, Stamped } from '../records.ts'
+import type { LockDelay, ServiceRecord, Stamped } from '../records.ts'
 import {
   byKind,
   kinds,
-  levels,
   type End,
   type Head,
   type IndexOffset,
@@ -31,7 +26,6 @@ import { storedKey } from '../schema/rows.ts'
 import type { Schema } from '../schema/schema.ts'
 import type { Restore, Table, TableRef } from '../schema/table.ts'
 import { tableTopic } from '../schema/table-topics.ts'
-import { serviceNamesTopic } from '../topics.ts'
 
 /** Sees each valid record, as it was saved. */
 export type OnRecord = (kind: number, body: unknown) => void
@@ -44,7 +38,7 @@ export interface Owner {
   readonly metadata: Head['metadata']
   /** The properties that the cluster takes from the snapshot, unless it has them. */
   readonly inherited: readonly string[]
-  /** The format level that all servers of this cluster support. A snapshot with a higher one is rewritten. */
+  /** The format level of this cluster, which the snapshot gets. Records of a higher one are refused. */
   readonly formatLevel: number
   readonly restore?: Restore | undefined
   readonly onRecord?: OnRecord | undefined
@@ -73,8 +67,6 @@ export interface Adoption {
   recordBytes(): number
   /** The offset that the restored state will have, once the head was read. */
   indexOffset(): number
-  /** What the records read so far have lost, because the cluster has a lower format level. */
-  readonly losses: Readonly<Losses>
 }
 
 export function adoption(schema: Schema, owner: Owner): Adoption {
@@ -83,8 +75,6 @@ export function adoption(schema: Schema, owner: Owner): Adoption {
   let count = 0
   let savedLevel = 0
   const footprint = new SnapshotFootprint()
-  const losses: Losses = {}
-  const lose = (what: string): void => countLoss(losses, what)
   const lower: Lower = (index) => Math.min(index, owner.position + offset)
   const add = (kind: number, body: unknown): void => {
     frames.push([kind, body])
@@ -107,53 +97,36 @@ export function adoption(schema: Schema, owner: Owner): Adoption {
       return add(kind, { records: count } satisfies End)
     }
     const topic = kind === kinds.scope ? (body as IndexRow)[0] : ''
-    // Below this level the topic never moves, so its first answer would stay forever.
-    if (topic === serviceNamesTopic && owner.formatLevel < gates.serviceFields) return
     if (renewed.has(topic)) return add(kind, [topic, owner.position + offset] satisfies IndexRow)
     if (heldTopics.has(topic)) return
     const declared = schema.kind(kind)
     if (declared && !declared.mark && isPreserved.get(declared.table)?.(body as Stamped)) return
-    const dispensable = declared?.table.dispensable
-    const kept = dispensable ? withoutLaterFields(body as object, dispensable, owner.formatLevel) : body
-    if (declared && held.has(declared.table)) return void held.get(declared.table)?.push(kept as Stamped)
-    const ofRecord = declared && !declared.mark ? declared.table.levelOf?.(body as Stamped) : undefined
-    const needed = ofRecord ?? schema.levelOfKind(kind) ?? Infinity
-    if (needed > owner.formatLevel) {
-      // Without history, a backup can still be restored in a cluster with an older level.
-      if (kind === kinds.versionLimits) return
-      if (kind === kinds.keyVersion) return lose(lostVersions)
-      if (declared?.table.isHistory || declared?.table.isDerived) return lose(lossOf(declared.table))
-      throw tooNew(needed, owner.formatLevel)
-    }
-    if (kind === kinds.head && owner.formatLevel >= levels.indexOffset) {
-      offset = Math.max(offset, (body as Head).applied - owner.position)
-    }
+    const needed = schema.levelOfKind(kind) ?? Infinity
+    if (needed > owner.formatLevel) throw tooNew(needed, owner.formatLevel)
+    if (declared && held.has(declared.table)) return void held.get(declared.table)?.push(body as Stamped)
+    if (kind === kinds.head) offset = Math.max(offset, (body as Head).applied - owner.position)
     if (declared && !declared.mark && !declared.table.isHistory)
       footprint.bytes += recordBytes(body as Stamped)
     const adopt: Adopt = adopters.get(kind) ?? (declared?.mark ? markRow : stamped)
-    add(kind, adopt(kept as never, lower, owner, lose))
+    add(kind, adopt(body as never, lower, owner))
     if (kind === kinds.head && offset > 0) add(kinds.indexOffset, { offset } satisfies IndexOffset)
   })
-  const blocks = owner.formatLevel >= gates.snapshotBlocks ? new BlockWriter() : undefined
+  const blocks = new BlockWriter()
   return {
     add(chunk) {
       frames = []
       reader.add(chunk)
-      return encodeFrames(blocks ? [...blocks.pack(frames)] : frames)
+      return encodeFrames([...blocks.pack(frames)])
     },
     end: () => reader.end(),
     recordBytes: () => footprint.bytes,
     indexOffset: () => offset,
-    losses,
   }
 }
 
 /** The tables that decide what a restore leaves in them, each with a list for its saved records. */
-function heldTables({ tables }: Schema, { restore, formatLevel }: Owner): ReadonlyMap<Table, Stamped[]> {
-  const deciding = tables.filter(
-    ({ afterRestore, level = 1, afterRestoreLevel = level }) =>
-      restore && afterRestore && afterRestoreLevel <= formatLevel,
-  )
+function heldTables({ tables }: Schema, { restore }: Owner): ReadonlyMap<Table, Stamped[]> {
+  const deciding = tables.filter(({ afterRestore }) => restore && afterRestore)
   return new Map(deciding.map((table) => [table, []]))
 }
 
@@ -199,7 +172,7 @@ function* framesAfterRestore(
 
 /** Limits an index to the highest one that the result may have. */
 type Lower = (index: number) => number
-type Adopt = (body: never, lower: Lower, owner: Owner, lose: (what: string) => void) => unknown
+type Adopt = (body: never, lower: Lower, owner: Owner) => unknown
 
 const unchanged: Adopt = (body) => body
 const indexRow = ([name, index]: IndexRow, lower: Lower): IndexRow => [name, lower(index)]
@@ -209,22 +182,6 @@ function stamped<T extends Stamped>(record: T, lower: Lower): T {
   return { ...record, createIndex: lower(record.createIndex), modifyIndex: lower(record.modifyIndex) }
 }
 
-function withoutLaterFields(
-  record: object,
-  levelsOfFields: Readonly<Record<string, number>>,
-  formatLevel: number,
-): object {
-  return Object.fromEntries(
-    Object.entries(record).filter(([name]) => (levelsOfFields[name] ?? 0) <= formatLevel),
-  )
-}
-
-/** Older servers would drop the mark with the next write, and newer ones would keep it. */
-function withOwnershipAt<T extends ServiceRecord | CheckRecord>(formatLevel: number, record: T): T {
-  if (!record.isOwned || formatLevel >= gates.ownership) return record
-  return withoutLaterFields(record, { isOwned: gates.ownership }, formatLevel) as T
-}
-
 const adopters = byKind<Adopt>({
   head(head: Head, lower, { formatLevel, metadata: own, inherited }): Head {
     const saved = Object.entries(head.metadata).filter(([key]) => inherited.includes(key))
@@ -232,51 +189,17 @@ const adopters = byKind<Adopt>({
     const reaped = { reapedKeys: lower(head.reapedKeys), reapedScopes: lower(head.reapedScopes) }
     return { ...head, ...reaped, format: formatLevel, metadata, applied: lower(head.applied) }
   },
-  key(
-    [key, value, flags, lockIndex, session, createIndex, modifyIndex, ...rest]: KeyRow,
-    lower,
-    owner,
-  ): KeyRow {
-    const [, expireMs] = rest
-    // Older servers would keep such a key forever.
-    const needed = levelOf('kv-set-expiring')
-    if (expireMs !== undefined && owner.formatLevel < needed) throw tooNew(needed, owner.formatLevel)
+  key([key, value, flags, lockIndex, session, createIndex, modifyIndex, ...rest]: KeyRow, lower): KeyRow {
     return [key, value, flags, lockIndex, session, lower(createIndex), lower(modifyIndex), ...rest]
   },
-  keyVersion(
-    [key, value, flags, index, writtenAt, isDeletion, before, ...author]: VersionRow,
-    lower,
-    owner,
-    lose,
-  ): VersionRow {
-    const row = [key, value, flags, lower(index), writtenAt, isDeletion, before] as const
-    // Older servers would drop the author, and then compute different sizes than we do.
-    if (owner.formatLevel >= gates.authors) return [...row, ...author]
-    if (author[0] !== undefined) lose('authors of keys')
-    return [...row]
+  keyVersion([key, value, flags, index, ...rest]: VersionRow, lower): VersionRow {
+    return [key, value, flags, lower(index), ...rest]
   },
-  autopilot(record: AutopilotRecord, lower): AutopilotRecord {
-    // Servers of older releases can only read whole numbers here.
-    const wholeMs = Math.max(0, Math.round(record.serverStabilizationMs))
-    return stamped({ ...record, serverStabilizationMs: Math.min(wholeMs, Number.MAX_SAFE_INTEGER) }, lower)
-  },
+  autopilot: stamped,
   lockDelay: (delay: LockDelay, lower): LockDelay => ({ ...delay, since: lower(delay.since) }),
   node: stamped,
-  service(saved: ServiceRecord, lower, { formatLevel }, lose) {
-    const record = withOwnershipAt(formatLevel, saved)
-    if (formatLevel >= gates.serviceFields) return stamped(withSentProxy(record), lower)
-    if (record.ports) lose('named ports of instances')
-    const kept: ServiceRecord = withoutLevel4Fields(record)
-    // What a Consul agent has registered below this level is still in `asSent`.
-    const { proxy, connect } = withSentProxy(kept)
-    if ((record.proxy && !proxy) || (record.connect && !connect)) {
-      const remedy = `, or deregister proxies and native services, such as ${record.id} on ${record.node}, and save again`
-      throw tooNew(gates.serviceFields, formatLevel, remedy)
-    }
-    return stamped(kept, lower)
-  },
-  check: (record: CheckRecord, lower, { formatLevel }) =>
-    stamped(withOwnershipAt(formatLevel, record), lower),
+  service: (record: ServiceRecord, lower) => stamped(withSentProxy(record), lower),
+  check: stamped,
   session: stamped,
   endedKey: indexRow,
   endedPrefix: indexRow,
@@ -289,7 +212,7 @@ const adopters = byKind<Adopt>({
   end: unchanged,
 })
 
-function tooNew(needed: number, formatLevel: number, otherRemedy = ''): Error {
-  const reason = `it contains records of format level ${needed}, but this cluster has level ${formatLevel}; update all of its servers first${otherRemedy}`
+function tooNew(needed: number, formatLevel: number): Error {
+  const reason = `it contains records of format level ${needed}, but this cluster has level ${formatLevel}; upgrade all of its servers and remove format_level first`
   return failure('snapshot.damaged', { reason })
 }

@@ -1,4 +1,5 @@
-import { firstLevel, newestLevel, gates } from '../../base/format-level.ts'
+import { firstLevel, newestLevel } from '../../base/format-level.ts'
+import { ruleLevels } from '../rule-levels.ts'
 import { failure, isFailure, type RegistryError } from '../../base/failure.ts'
 import { BlockReader } from './blocks.ts'
 import { FrameReader, type TakeFrame } from './frames.ts'
@@ -43,7 +44,7 @@ export class SnapshotReader {
   }
 
   #receiveFrame(kind: number, body: unknown, bytes: number): void {
-    if (kind !== blockKind || this.#format < gates.snapshotBlocks || this.#complete)
+    if (kind !== blockKind || this.#format < ruleLevels.snapshotBlocks || this.#complete)
       return this.#receive(kind, body, bytes)
     const records = this.#blocks.unpack(body)
     let [restBytes, restCount] = [bytes, records.length]

@@ -1,5 +1,5 @@
-import { gates } from '../../base/format-level.ts'
 import { BlockWriter } from './blocks.ts'
+import { ruleLevels } from '../rule-levels.ts'
 import { encodeFrames, type Frame } from './frames.ts'
 import type { HostCopy } from '../catalog/host.ts'
 import type { KvRecord } from '../records.ts'
@@ -68,7 +68,7 @@ export function writeSnapshot(tables: Tables): Iterable<Buffer> {
   return {
     [Symbol.iterator]() {
       const frames = numbered(Object.values(parts()))
-      return encodeFrames(formatLevel >= gates.snapshotBlocks ? new BlockWriter().pack(frames) : frames)
+      return encodeFrames(formatLevel >= ruleLevels.snapshotBlocks ? new BlockWriter().pack(frames) : frames)
     },
   }
 }

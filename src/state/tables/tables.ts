@@ -1,4 +1,5 @@
-import { firstLevel, newestLevel, gates } from '../../base/format-level.ts'
+import { firstLevel, newestLevel } from '../../base/format-level.ts'
+import { ruleLevels } from '../rule-levels.ts'
 import type { Author } from '../author.ts'
 import { Catalog } from '../catalog/catalog.ts'
 import { MeshIndex } from '../catalog/mesh-index.ts'
@@ -82,12 +83,12 @@ export class Tables implements StateWriter {
         this.scopes.move(topic, this.applied)
         if (isEnded) this.scopes.end(topic, this.applied)
       },
-      followsProtection: () => this.formatLevel >= gates.sidecarProtection,
+      followsProtection: () => this.formatLevel >= ruleLevels.sidecarProtection,
       gatewayNamesChanged: () => {
-        if (this.formatLevel >= gates.meshGateways) this.scopes.move(serviceNamesTopic, this.applied)
+        if (this.formatLevel >= ruleLevels.meshGateways) this.scopes.move(serviceNamesTopic, this.applied)
       },
       nameChanged: (name) => {
-        if (this.formatLevel < gates.serviceNamesTopic) return
+        if (this.formatLevel < ruleLevels.serviceNamesTopic) return
         this.scopes.move(serviceNamesTopic, this.applied)
         for (const { onNameChange } of this.schema.tables) {
           if (onNameChange) this.#due.push(() => onNameChange(name, this, this.applied))
@@ -204,7 +205,7 @@ export class Tables implements StateWriter {
     }
     if (level <= this.#formatLevel) return false
     this.#formatLevel = level
-    this.hash.ignoresOrder = level >= gates.comparableHash
+    this.hash.ignoresOrder = level >= ruleLevels.comparableHash
     return true
   }
 
@@ -213,7 +214,7 @@ export class Tables implements StateWriter {
     this.#formatLevel = format
     this.applied = applied
     this.hash.restore(hash)
-    this.hash.ignoresOrder = format >= gates.comparableHash
+    this.hash.ignoresOrder = format >= ruleLevels.comparableHash
     for (const [key, value] of Object.entries(metadata)) this.metadata.set(key as MetadataKey, value)
     this.kv.tombstones.restoreReaped(reapedKeys)
     this.scopes.tombstones.restoreReaped(reapedScopes)

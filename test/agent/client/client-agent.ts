@@ -24,8 +24,6 @@ export const done: ApiReply = { status: 200, headers: {}, body: Buffer.from('don
 interface World {
   /** Their ids; the address of `s1` is `s1:8300`. */
   readonly servers: readonly string[]
-  /** Of each server, in that order. */
-  readonly releases?: readonly (string | undefined)[]
   readonly ask: (address: string, request: ApiRequest) => Promise<ApiReply>
   readonly seed?: number
   readonly clock?: ManualClock
@@ -35,17 +33,15 @@ interface World {
 
 export function clientAgent({
   servers,
-  releases = [],
   ask,
   seed = 1,
   clock = new ManualClock(),
   arrivalsFrom = () => 0,
   rate = () => ({ perSecond: Infinity, burst: 0 }),
 }: World) {
-  const members = servers.map((id, at) => ({
+  const members = servers.map((id) => ({
     id,
     node: id,
-    release: releases[at],
     address: `${id}:8300`,
     status: 'alive',
   }))

@@ -81,31 +81,6 @@ test.each(['stops 8', 'breaks 8', 'refuses 8', 'unreachable 3', 'refuses 60, sto
 )
 
 test.each([
-  ['PUT /v1/catalog/override', '0.8.0', true],
-  ['DELETE /v1/health/silence', '0.10.0', true],
-  ['PUT /v1/health/silence', '0.7.0', false],
-  ['DELETE /v1/catalog/override', undefined, false],
-  ['PUT /v1/kv/a', '0.7.0', true],
-])(
-  '%s outlasts a lost server beside one of release %s, with a stamp: %s',
-  async (line, release, isStamped) => {
-    const stamps: boolean[] = []
-    const { handle } = clientAgent({
-      servers: ['s1', 's2', 's3'],
-      releases: ['0.8.0', release, '0.8.0'],
-      async ask(address, { method, stamp }) {
-        if (method !== 'GET' && stamps.push(stamp !== undefined) === 1)
-          throw new LinkLost(address, losses.breaks)
-        return { ...done, hasReceipt: stamp !== undefined, commit: { cluster: 'c', position: 1 } }
-      },
-    })
-    await handle(apiRequest('GET', read))
-    expect((await handle(apiRequest(...(line.split(' ') as [string, string])))).status).toBe(200)
-    expect(stamps).toEqual([isStamped, isStamped])
-  },
-)
-
-test.each([
   ['/v1/catalog/override', 'api.not-found', 'api.not-found'],
   ['/v1/health/silence', 'api.bad-request', 'api.bad-request'],
   ['/v1/catalog/override', 'raft.stamp-refused', 'raft.outcome-unknown'],
@@ -114,7 +89,6 @@ test.each([
 ] as const)('PUT %s loses its server, and its retry meets %s: %s', async (path, rejection, expected) => {
   const { handle } = clientAgent({
     servers: ['s1', 's2'],
-    releases: ['0.8.0', '0.8.0'],
     async ask(address, { stamp }) {
       if (!stamp) return { ...done, commit: { cluster: 'c', position: 1 } }
       if (!stamp.isRetry) throw new LinkLost(address, losses.breaks)

@@ -14,22 +14,20 @@ interface Rules {
   readonly ring?: TestRing
   /** The node that the token of the client may write; undefined: access control is off. */
   readonly mayWrite?: string
-  readonly formatLevel?: number
-  readonly verifiesName?: boolean
   readonly https?: unknown
 }
 
 /** The text of the answer to client `web-1`. */
 async function ask(proof: string, rules: Rules): Promise<string> {
-  const { ring, mayWrite, formatLevel = 4, verifiesName = false, https } = rules
+  const { ring, mayWrite, https } = rules
   const registry = {
-    state: { metadata: () => authority, formatLevel },
+    state: { metadata: () => authority },
     nowMs: () => nowMs,
   } as unknown as Registry
   const allows = (resource: string, access: string, name: string): boolean =>
     `${resource} ${access} ${name}` === `node write ${mayWrite}`
   const caller = mayWrite === undefined ? undefined : ({ authorizer: { allows } } as unknown as Caller)
-  const place = { datacenter: 'dc1', domain: 'consul', verifiesServerHostname: () => verifiesName }
+  const place = { datacenter: 'dc1', domain: 'consul' }
   const issue = certificateIssuer({ registry, ring, ...place, callerOf: async () => caller })
   const { body } = await issue(apiRequest('PUT', '/', { node: 'web-1', publicKey, proof, https }))
   return body.toString()
@@ -92,10 +90,4 @@ test('a client never gets the name of a server', async () => {
 test('the number of names is limited', async () => {
   const dnsNames = Array.from({ length: 1_000 }, (_, number) => `web-${number}`)
   expect((await namesFor({ dnsNames }))?.match(/DNS:web/g)).toHaveLength(200)
-})
-
-test('no certificate is for HTTPS while an older server could take it for that of a server', async () => {
-  const certificate = new X509Certificate(await ask('', { https: {}, formatLevel: 3 }))
-  expect(certificate.keyUsage).toEqual(['1.3.6.1.5.5.7.3.2'])
-  expect(await namesFor({}, { formatLevel: 3, verifiesName: true })).toBe(usual)
 })

@@ -17,10 +17,7 @@ import { meshWorld } from './chain/world.ts'
 function apply(store: StateStore, ...commands: readonly Command[]): StateStore {
   for (const command of commands) {
     const position = Math.max(2, store.applied - store.indexOffset + 1)
-    store.apply(
-      position,
-      decodeCommand(encodeCommand(command, undefined, floorLevel, store.schema), store.schema),
-    )
+    store.apply(position, decodeCommand(encodeCommand(command, undefined, store.schema), store.schema))
   }
   store.flush()
   return store

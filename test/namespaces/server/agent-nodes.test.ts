@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { processTag, processTagOf } from '../../../src/agent/membership/sync-requests.ts'
 import { failure } from '../../../src/base/failure.ts'
-import { gates } from '../../../src/base/format-level.ts'
+import { ruleLevels } from '../../../src/state/rule-levels.ts'
 import { Listeners } from '../../../src/base/listeners.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { overrideTable } from '../../../src/features/overrides/table.ts'
@@ -17,7 +17,7 @@ import { Log } from '../log.ts'
 const meta = { 'consul-network-segment': '' }
 const agent = aNode({ name: 'db', id: 'id', address: 'db-host', meta })
 const member = serverMember('db', 'dc1', {
-  tags: { id: 'id', proconsul: '0.10.0', [processTag]: processTagOf('secret') },
+  tags: { id: 'id', format: '10', [processTag]: processTagOf('secret') },
 })
 
 const register = (fields: Partial<NodeData>, isInGossip = false): Command => ({
@@ -43,7 +43,7 @@ const drain = (maintenance: string | null): Command => ({
 })
 
 /** The leader's parts for `prod`, while the agent `db` is alive. */
-function leader(inProd?: Command, level: number = gates.agentNodes) {
+function leader(inProd?: Command, level: number = ruleLevels.agentNodes) {
   const log = new Log('prod')
   log.write('default', { type: 'raise-format-level', level })
   log.write('default', register(agent, true))
@@ -117,10 +117,10 @@ describe.each([
 })
 
 test('at level 8 a drain still goes by name, and its copy ends after the upgrade', () => {
-  const { log, override } = leader(register({}), gates.namespaces)
+  const { log, override } = leader(register({}), ruleLevels.agentNodes - 1)
   log.write('default', drain('repairs'))
   expect(override()?.hostMaintenance).toBe('repairs')
-  log.write('default', { type: 'raise-format-level', level: gates.agentNodes })
+  log.write('default', { type: 'raise-format-level', level: ruleLevels.agentNodes })
   log.write('default', drain(null))
   expect(override()).toBeUndefined()
 })
@@ -134,16 +134,14 @@ test("the end of a host's drain keeps the namespace's own", () => {
 })
 
 test.each([
-  ['0.8.0', 'alive', 'failed'],
-  ['0.8.0', 'leaving', 'failed'],
-  ['0.8.0', 'left', 'left'],
-  ['', 'alive', 'failed'],
-  ['0.9.0', 'alive', 'alive'],
-  ['0.10.0', 'alive', 'alive'],
-  ['1.0.0', 'alive', 'alive'],
-] as const)('an agent of release "%s" that is %s counts as %s', (proconsul, status, shown) => {
+  ['Consul', 'alive', 'failed'],
+  ['Consul', 'leaving', 'failed'],
+  ['Consul', 'left', 'left'],
+  ['Proconsul', 'alive', 'alive'],
+] as const)('an agent of %s that is %s counts as %s', (product, status, shown) => {
   const { gossip, members } = leader(register(agent, true))
-  gossip.tell('update', { ...member, status, tags: { ...member.tags, proconsul } })
+  const { format: _, ...ofConsul } = member.tags
+  gossip.tell('update', { ...member, status, tags: product === 'Consul' ? ofConsul : member.tags })
   expect(members.members()).toMatchObject([{ status: shown, tags: { role: 'node' } }])
 })
 

@@ -13,7 +13,6 @@ import { entriesFrom } from '../store/log-entries.ts'
 import { afterKill, afterPowerLoss, writeTo } from './power-loss.ts'
 import { canRecord, record, type Operation } from './recording.ts'
 import { entryBytes, storesIn, type Mark } from './workload.ts'
-import type { LogFormat } from '../store/old-log.ts'
 import { isFull } from '../../support/full.ts'
 
 const states = Number(process.env['CRASH_STATES'] ?? (isFull ? 500 : 100))
@@ -34,11 +33,11 @@ function marksAround(count: number): { readonly before: Mark; readonly after: Ma
 }
 
 /** Opens what the crash left, and compares it. */
-async function check(count: number, names: ReturnType<typeof afterKill>, format: LogFormat): Promise<void> {
+async function check(count: number, names: ReturnType<typeof afterKill>): Promise<void> {
   const folder = join(home, 'state')
   rmSync(folder, { recursive: true, force: true })
   writeTo(folder, names)
-  const { log, snapshots } = storesIn(folder, format)
+  const { log, snapshots } = storesIn(folder)
   const { before, after } = marksAround(count)
   const stored = await log.open().catch((error: unknown) => {
     // LevelDB does not sync the first file of a new folder.
@@ -71,11 +70,11 @@ function isSame(one: Entry, other: Entry | undefined): boolean {
   return one.index === other?.index && one.term === other.term && one.data.equals(other.data)
 }
 
-describe.skipIf(!canRecord()).each([1, 2] as const)('the log in format %i and its snapshots', (format) => {
+describe.skipIf(!canRecord())('the log and its snapshots', () => {
   beforeAll(() => {
     home = memoryFolder('raft-crash-')
     const program = join(import.meta.dirname, 'workload.ts')
-    operations = record([program, String(format)], { folder: join(home, 'recorded'), scratch: home })
+    operations = record([program], { folder: join(home, 'recorded'), scratch: home })
   })
   afterAll(() => rmSync(home, { recursive: true, force: true }))
 
@@ -85,7 +84,7 @@ describe.skipIf(!canRecord()).each([1, 2] as const)('the log in format %i and it
     async () => {
       expect(operations.filter(({ kind }) => kind === 'sync').length).toBeGreaterThan(20)
       for (let count = 0; count <= operations.length; count++) {
-        await check(count, afterKill(operations, count), format).catch((error: unknown) => {
+        await check(count, afterKill(operations, count)).catch((error: unknown) => {
           throw new Error(`killed after ${count} operations`, { cause: error })
         })
       }
@@ -99,7 +98,7 @@ describe.skipIf(!canRecord()).each([1, 2] as const)('the log in format %i and it
       for (let state = seed; state < seed + states; state++) {
         const random = seededRandom(state)
         const count = random.below(operations.length + 1)
-        await check(count, afterPowerLoss(operations, count, random), format).catch((error: unknown) => {
+        await check(count, afterPowerLoss(operations, count, random)).catch((error: unknown) => {
           throw new Error(
             `power lost after ${count} operations; repeat with CRASH_STATES=1 CRASH_SEED=${state}`,
             { cause: error },

@@ -7,10 +7,9 @@ import { join } from 'node:path'
 import { silentLogger } from '../../../src/base/logger.ts'
 import type { Entry, HardState } from '../../../src/raft/core/types.ts'
 import type { Chunks } from '../../../src/raft/ports.ts'
-import type { DiskLog } from '../../../src/raft/store/disk-log.ts'
+import { DiskLog } from '../../../src/raft/store/disk-log.ts'
 import { FileSnapshotStore } from '../../../src/raft/store/snapshot-files.ts'
 import { batchOf, entriesFrom, serversOf } from '../store/log-entries.ts'
-import { logOfFormat, type LogFormat } from '../store/old-log.ts'
 
 export interface Mark {
   readonly hard: HardState
@@ -22,13 +21,13 @@ export interface Mark {
 }
 
 export const identity = { node: 'server-a', cluster: 'dc1' }
-/** Large enough that a few writes fill a block of LevelDB's journal. */
+/** Large enough that a few writes fill a file. */
 export const entryBytes = 700
 
-export function storesIn(folder: string, format: LogFormat): { log: DiskLog; snapshots: FileSnapshotStore } {
+export function storesIn(folder: string): { log: DiskLog; snapshots: FileSnapshotStore } {
   return {
     // Small enough that some writes begin a new file.
-    log: new logOfFormat[format](join(folder, 'raft'), identity, { fileBytes: 8_192 }),
+    log: new DiskLog(join(folder, 'raft'), identity, { fileBytes: 8_192 }),
     snapshots: new FileSnapshotStore(join(folder, 'raft/snapshots'), silentLogger),
   }
 }
@@ -37,8 +36,8 @@ async function* stateAt(index: number): Chunks {
   for (let part = 0; part < 5; part++) yield Buffer.alloc(3_000, `${index}/${part} `)
 }
 
-async function run(folder: string, format: LogFormat): Promise<void> {
-  let { log, snapshots } = storesIn(folder, format)
+async function run(folder: string): Promise<void> {
+  let { log, snapshots } = storesIn(folder)
   let mark: Mark = { hard: { term: 0, votedFor: undefined }, firstIndex: 1, terms: [], snapshot: 0 }
   const lastIndex = () => mark.firstIndex + mark.terms.length - 1
   const reached = (change: Partial<Mark>) => {
@@ -76,7 +75,7 @@ async function run(folder: string, format: LogFormat): Promise<void> {
   const [tail] = await Promise.all([append(4, 3), log.compact(65)])
   reached({ ...tail, firstIndex: 66, terms: tail.terms.slice(66 - mark.firstIndex) })
   await log.close()
-  ;({ log, snapshots } = storesIn(folder, format))
+  ;({ log, snapshots } = storesIn(folder))
   await log.open()
   reached(await append(2, 3))
   await snapshot(200)
@@ -86,4 +85,4 @@ async function run(folder: string, format: LogFormat): Promise<void> {
   await log.close()
 }
 
-if (import.meta.main) await run(process.argv[2] as string, Number(process.argv[3]) as LogFormat)
+if (import.meta.main) await run(process.argv[2] as string)

@@ -5,11 +5,12 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { isDeepStrictEqual } from 'node:util'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { DiskLog } from '../../../src/raft/store/disk-log.ts'
 import { SegmentedLog } from '../../../src/raft/store/segmented-log.ts'
 import { memoryFolder } from '../../support/memory-folder.ts'
-import { batchOf, configurationEntry, entriesFrom, serversOf } from './log-entries.ts'
+import { configurationEntry, entriesFrom, serversOf } from './log-entries.ts'
 import { logStoreContract } from './log-store-contract.ts'
-import { logOfFormat, type LogFormat } from './old-log.ts'
+import { writeOldLog } from './old-log.ts'
 
 const identity = { node: 'server-a', cluster: 'dc1' }
 let home: string
@@ -18,8 +19,7 @@ beforeEach(() => {
 })
 afterEach(() => rmSync(home, { recursive: true, force: true }))
 
-const storeIn = (folder: string, format: LogFormat = 2) =>
-  new logOfFormat[format](join(home, folder), identity)
+const storeIn = (folder: string) => new DiskLog(join(home, folder), identity)
 
 logStoreContract('format 2', {
   create: () => storeIn('log'),
@@ -30,60 +30,39 @@ logStoreContract('format 2', {
   remove: () => {},
 })
 
-test('a log of format 1 is kept until the cluster can do without it, and then converted completely', async () => {
+test('a log of format 1 is converted completely when it is opened', async () => {
   const group = serversOf('a', 'b')
-  const entries = [
-    ...entriesFrom(1, [1, 1, 2, 2]),
-    configurationEntry(5, group),
-    ...entriesFrom(6, [3, 3], 700_000),
+  const blocks = [
+    entriesFrom(1, [1]),
+    [...entriesFrom(2, [1, 1, 1]), configurationEntry(5, group)],
+    entriesFrom(6, [3, 3], 700_000),
+    entriesFrom(8, [3]),
   ]
   const hard = { term: 4, votedFor: 'server-b' }
-  const first = storeIn('log', 1)
-  await first.open()
-  await first.persist(batchOf(entries.map((each) => ({ ...each, term: Math.max(each.term, 2) }))))
-  await first.persist(batchOf([], { hard, commit: 6 }))
-  await first.compact(2)
-  const expected = await first.open()
-  const content = await first.read(3, Infinity)
-  await first.close()
-
-  const second = storeIn('log')
-  expect(await second.open()).toEqual(expected)
-  expect(existsSync(join(home, 'log/entries'))).toBe(false)
-  await second.forgetOldReleases()
-  await second.close()
-
+  await writeOldLog(join(home, 'log'), { hard, blocks, start: { index: 2, term: 1 } })
   for (const start of ['converted', 'opened again']) {
-    const log = storeIn('log', 1)
-    expect(await log.open(), start).toEqual(expected)
+    const log = storeIn('log')
+    const expected = { hard, commit: 7, firstIndex: 3, lastIndex: 8, beforeTerm: 1, configuration: group }
+    expect(await log.open(), start).toMatchObject(expected)
     // `toEqual` would take half a minute for such long entries.
-    expect(isDeepStrictEqual(await log.read(3, Infinity), content), start).toBe(true)
-    expect(await log.term(2)).toBe(2)
+    expect(isDeepStrictEqual(await log.read(3, Infinity), blocks.flat().slice(2)), start).toBe(true)
     expect(existsSync(join(home, 'log/entries'))).toBe(true)
     await log.close()
   }
 })
 
-test('a log that cannot be converted, because the disk is full, stays as it is', async () => {
+test('a log of format 1 that the disk has no room to convert is refused, and stays whole', async () => {
   const entries = entriesFrom(1, [1, 1, 2])
-  const old = storeIn('log', 1)
-  await old.open()
-  await old.persist(batchOf(entries))
-  await old.forgetOldReleases()
-  await old.close()
-
-  const full = vi.spyOn(SegmentedLog.prototype, 'persist').mockRejectedValueOnce(new Error('ENOSPC'))
-  const log = storeIn('log')
-  expect(await log.open()).toMatchObject({ lastIndex: 3 })
+  await writeOldLog(join(home, 'log'), { blocks: [entries] })
+  const noSpace = Object.assign(new Error('no space left on device'), { code: 'ENOSPC' })
+  const full = vi.spyOn(SegmentedLog.prototype, 'persist').mockRejectedValueOnce(noSpace)
+  await expect(storeIn('log').open()).rejects.toThrow(/no room for a converted copy; free as much space/)
   full.mockRestore()
   expect(existsSync(join(home, 'log/entries'))).toBe(false)
-  await log.persist(batchOf(entriesFrom(4, [2])))
-  await log.close()
 
   const next = storeIn('log')
-  expect(await next.open()).toMatchObject({ lastIndex: 4 })
-  expect(await next.read(1, Infinity)).toEqual([...entries, ...entriesFrom(4, [2])])
-  expect(existsSync(join(home, 'log/entries'))).toBe(true)
+  await next.open()
+  expect(await next.read(1, Infinity)).toEqual(entries)
   await next.close()
 })
 

@@ -1,4 +1,3 @@
-import { randomBytes } from 'node:crypto'
 import {
   chmodSync,
   cpSync,
@@ -15,11 +14,9 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import type { Entry, EntryType } from '../../../src/raft/core/types.ts'
 import { DiskLog } from '../../../src/raft/store/disk-log.ts'
 import { encodeIdentity } from '../../../src/raft/store/record.ts'
-import { eventually } from '../../support/eventually.ts'
 import { memoryFolder } from '../../support/memory-folder.ts'
-import { batchOf, entriesFrom } from './log-entries.ts'
-import { logStoreContract } from './log-store-contract.ts'
-import { logOfFormat } from './old-log.ts'
+import { entriesFrom } from './log-entries.ts'
+import { writeOldLog } from './old-log.ts'
 
 const identity = { node: 'server-a', cluster: 'dc1' }
 let home: string
@@ -28,17 +25,7 @@ beforeEach(() => {
 })
 afterEach(() => rmSync(home, { recursive: true, force: true }))
 
-/** Format 1. */
-const storeIn = (folder: string) => new logOfFormat[1](join(home, folder), identity)
-
-logStoreContract('LevelDB', {
-  create: () => storeIn('log'),
-  reopen: async (store) => {
-    await store.close()
-    return storeIn('log')
-  },
-  remove: () => {},
-})
+const storeIn = (folder: string) => new DiskLog(join(home, folder), identity)
 
 /** The error with which a store refuses to open. */
 async function refusalOf(store: DiskLog): Promise<string> {
@@ -69,11 +56,8 @@ describe('an unusable folder is refused', () => {
   })
 
   test('when a later version wrote it, without changing anything in it', async () => {
-    const later = storeIn('log')
-    await later.open()
     const [entry] = entriesFrom(1, [1])
-    await later.persist(batchOf([{ ...entry, type: 9 as EntryType } as Entry]))
-    await later.close()
+    await writeOldLog(join(home, 'log'), { blocks: [[{ ...entry, type: 9 as EntryType } as Entry]] })
     const unknown =
       'it contains entries of a type that this version does not support; use the version that wrote it'
     expect(await refusalOf(storeIn('log'))).toContain(unknown)
@@ -117,18 +101,14 @@ function withWrongBit(bytes: Buffer, at: number): Buffer {
   return wrong
 }
 
-describe('damage is detected', () => {
+describe('damage in a log of format 1 is detected', () => {
   const entries = entriesFrom(1, [1, 1, 1, 2, 2, 3], 40)
 
   /** A copy of a log as a crash leaves it: the newest writes are in LevelDB's journal. */
-  async function written(): Promise<string> {
-    const store = storeIn('log')
-    await store.open()
-    await store.persist(batchOf(entries.slice(0, 3)))
-    await store.persist(batchOf(entries.slice(3, 5), { commit: 3 }))
-    await store.persist(batchOf(entries.slice(5), { commit: 5 }))
+  async function written(start?: { index: number; term: number }): Promise<string> {
+    const blocks = [entries.slice(0, 3), entries.slice(3, 5), entries.slice(5)]
+    await writeOldLog(join(home, 'log'), { blocks, ...(start && { start }) })
     cpSync(join(home, 'log'), join(home, 'crashed'), { recursive: true })
-    await store.close()
     const journal = readdirSync(join(home, 'crashed')).find((name) => name.endsWith('.log'))
     return join(home, 'crashed', journal as string)
   }
@@ -177,12 +157,8 @@ describe('damage is detected', () => {
   })
 
   test('a single wrong bit in older entries or their index is harmless or refused', async () => {
-    await written()
-    const compacted = storeIn('crashed')
-    await compacted.open()
     // Leaves an empty journal, so that no later record can reveal a loss.
-    await compacted.compact(2)
-    await compacted.close()
+    await written({ index: 2, term: 1 })
     const files = readdirSync(join(home, 'crashed')).filter((name) => /ldb|MANIFEST|CURRENT/.test(name))
     expect(files.length).toBeGreaterThan(2)
     for (const name of files) {
@@ -199,23 +175,4 @@ describe('damage is detected', () => {
       }
     }
   })
-})
-
-test('after a burst, compaction also frees the disk space', async () => {
-  const bytesIn = (): number =>
-    readdirSync(join(home, 'log')).reduce((sum, name) => sum + statSync(join(home, 'log', name)).size, 0)
-  const store = storeIn('log')
-  await store.open()
-  for (let round = 0; round < 40; round++) {
-    const burst = entriesFrom(1 + 4 * round, [1, 1, 1, 1], 1).map((entry) => ({
-      ...entry,
-      data: randomBytes(250_000),
-    }))
-    await store.persist(batchOf(burst))
-  }
-  // LevelDB may still be cleaning up, so a file that was just listed may be gone.
-  await eventually('all of it is on the disk', () => bytesIn() > 38e6)
-  await store.compact(156)
-  await eventually('the space is free', () => bytesIn() < 8e6)
-  await store.close()
 })

@@ -4,13 +4,15 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { silentLogger } from '../../../src/base/logger.ts'
 import type { HardState } from '../../../src/raft/core/types.ts'
 import type { StoredLog } from '../../../src/raft/ports.ts'
-import type { DiskLog } from '../../../src/raft/store/disk-log.ts'
+import { DiskLog } from '../../../src/raft/store/disk-log.ts'
 import { openDatabase } from '../../../src/raft/store/leveldb/database.ts'
+import { manifestIn } from '../../../src/raft/store/leveldb/journal.ts'
+import { Metadata } from '../../../src/raft/store/metadata.ts'
 import { decodeIdentity } from '../../../src/raft/store/record.ts'
 import { SegmentedLog } from '../../../src/raft/store/segmented-log.ts'
 import { memoryFolder } from '../../support/memory-folder.ts'
 import { batchOf, entriesFrom, serversOf } from './log-entries.ts'
-import { logOfFormat, type LogFormat } from './old-log.ts'
+import { writeOldLog } from './old-log.ts'
 
 let home: string
 beforeEach(() => {
@@ -20,21 +22,15 @@ afterEach(() => rmSync(home, { recursive: true, force: true }))
 
 interface Choices {
   readonly node?: string
-  readonly format?: LogFormat
   readonly snapshotIndex?: number
   readonly acceptsLoss?: boolean
 }
 
-function logHere({
-  node = 'a',
-  format = 2,
-  snapshotIndex: index,
-  acceptsLoss = false,
-}: Choices = {}): DiskLog {
+function logHere({ node = 'a', snapshotIndex: index, acceptsLoss = false }: Choices = {}): DiskLog {
   const meta = { term: 2, configuration: serversOf('a', 'b'), configurationIndex: 1, size: 1 }
   const snapshots = { newest: async () => (index === undefined ? undefined : { ...meta, index }) }
   const repair = { log: silentLogger, snapshots, acceptsLoss }
-  return new logOfFormat[format](home, { node, cluster: 'dc1' }, { fileBytes: 4_096, repair })
+  return new DiskLog(home, { node, cluster: 'dc1' }, { fileBytes: 4_096, repair })
 }
 
 async function opened(choices?: Choices): Promise<StoredLog> {
@@ -199,9 +195,12 @@ describe('at the start', () => {
   })
 
   test('a damaged log of format 1 begins anew, with its vote', async () => {
-    await written({ format: 1 })
+    await writeOldLog(home, { node: 'a', hard, blocks: [entries] })
+    const metadata = new Metadata(home)
+    await metadata.save({ node: 'a', format: 1, manifest: await manifestIn(home), hard })
+    await metadata.close()
     removeAllLogs()
-    expect(await opened({ format: 1 })).toMatchObject({ lastIndex: 0, hard: { ...hard, loss: endUnknown } })
+    expect(await opened()).toMatchObject({ lastIndex: 0, hard: { ...hard, loss: endUnknown } })
   })
 })
 

@@ -4,12 +4,10 @@ import {
   decodeIdentity,
   decodeStart,
   decodeState,
-  encodeBlock,
   encodeIdentity,
-  encodeStart,
-  encodeState,
 } from '../../../src/raft/store/record.ts'
 import { entriesFrom } from './log-entries.ts'
+import { encodeBlock, encodeStart, encodeState } from './old-log.ts'
 
 test.each([
   ['entries', encodeBlock(entriesFrom(7, [1, 2], 5)), decodeBlock],

@@ -1,23 +1,19 @@
 import { expect, test } from 'vitest'
 import { wiped } from '../../../src/ports/agent-sync.ts'
 import { inventoryCommands, standingOf } from '../../../src/server/leader/inventory.ts'
-import { levelOf } from '../../../src/state/index.ts'
 import { aCheck, aNode, aService, Registry } from '../../state/builders.ts'
 
 const node = aNode().name
 
 /** The node of a server. Its agent has registered `web` with its check, and `disk`. Others have added `db` and `audit`. */
 function commandsFor({
-  level = 6,
   isFailed = false,
   isReplaced = false,
   hasLostData = false,
-  isFirst = false,
   serviceIds = [] as string[],
   checkIds = [] as string[],
 }) {
   const log = new Registry()
-  log.write({ type: 'raise-format-level', level })
   log.register({
     service: aService({ id: 'consul' }),
     checks: [aCheck({ id: 'serfHealth', status: isFailed ? 'critical' : 'passing' })],
@@ -25,22 +21,21 @@ function commandsFor({
   log.register({
     service: aService({ id: 'web' }),
     checks: [aCheck({ id: 'alive', serviceId: 'web' }), aCheck({ id: 'disk' })],
-    ...(level >= 6 && { byAgent: 'set-tags' }),
+    byAgent: 'set-tags',
   })
   log.register({ service: aService({ id: 'db' }), checks: [aCheck({ id: 'audit' })] })
-  return inventoryCommands(log.store, node, { serviceIds, checkIds, hasLostData, isFirst }, { isReplaced })
+  return inventoryCommands(log.store, node, { serviceIds, checkIds, hasLostData }, { isReplaced })
 }
 
 const stopped = (serviceId: string) => ({ type: 'deregister', node, serviceId, checkId: '' })
 const lost = (serviceId: string) => ({ ...stopped(serviceId), type: 'deregister-with-cause', ending: wiped })
 const check = (checkId: string) => ({ ...stopped(''), checkId })
 const bothChecks = [check('audit'), check('disk')]
-const causeLevel = levelOf('deregister-with-cause')
 
 test.each([
   ['what the agent owned', {}, [stopped('web'), check('disk')]],
   ['a check of a listed service', { serviceIds: ['web'], checkIds: ['disk'] }, [check('alive')]],
-  ['nothing foreign after a restart', { isFailed: true, isFirst: true }, [stopped('web'), check('disk')]],
+  ['nothing foreign after a restart', { isFailed: true }, [stopped('web'), check('disk')]],
   [
     'nothing foreign from a wiped node that never failed',
     { hasLostData: true },
@@ -51,17 +46,7 @@ test.each([
     { hasLostData: true, isFailed: true },
     [stopped('db'), stopped('web'), ...bothChecks],
   ],
-  [
-    'all from a replaced node',
-    { isReplaced: true, level: causeLevel },
-    [lost('db'), lost('web'), ...bothChecks],
-  ],
-  [
-    'without a cause that servers cannot read',
-    { isReplaced: true, level: causeLevel - 1 },
-    [stopped('db'), stopped('web'), ...bothChecks],
-  ],
-  ['nothing from a healthy node without marks', { level: 5, isFirst: true, serviceIds: ['web'] }, []],
+  ['all from a replaced node', { isReplaced: true }, [lost('db'), lost('web'), ...bothChecks]],
 ])('an inventory removes %s', (_, facts, commands) => {
   expect(commandsFor(facts)).toEqual(commands)
 })

@@ -1,5 +1,6 @@
 /** What the leader makes of the members of the gossip pool. */
 import { afterEach, expect, test } from 'vitest'
+import { floorLevel } from '../../../src/base/format-level.ts'
 import { coreLeaderTasks, whileLeader } from '../../../src/server/leader/leader.ts'
 import type { Autopilot } from '../../../src/server/raft-group/autopilot.ts'
 import type { ServerRegistry } from '../../../src/server/registry.ts'
@@ -38,6 +39,7 @@ function lead(
   writeBudget = new WriteBudget(clock),
 ): Registry {
   const log = new Registry()
+  log.write({ type: 'raise-format-level', level: floorLevel })
   const status = { role: 'leader', ready: true, applied: 1, configuration: { servers: [] } }
   const registry: Partial<ServerRegistry> = {
     state: log.store,
@@ -67,7 +69,7 @@ function lead(
     log: silentLogger,
   }
   const tasks = coreLeaderTasks(parts, { issuesCertificates: false, versionLimits: { perKey: 0, bytes: 0 } })
-  start = () => void (stop = whileLeader(parts.raft, tasks))
+  start = () => void (stop = whileLeader(parts.raft, log.store, tasks))
   return log
 }
 
@@ -199,22 +201,29 @@ test('versions of keys are kept until no server wants them any more', async () =
   expect(log.store.versionLimits).toEqual({ perKey: 5, bytes: 1_000 })
 })
 
-test('a task runs once in each term as the leader, and only when the log is applied', () => {
+test('a task runs once in each term as the leader, and only when the log is applied and at the floor', () => {
   const events: string[] = []
   const listeners = new Set<(status: RaftStatus) => void>()
+  const log = new Registry()
+  let status = { role: 'follower', ready: false } as RaftStatus
   const raft: Pick<RaftServer, 'status' | 'onStatus'> = {
-    status: () => ({ role: 'follower', ready: false }) as RaftStatus,
+    status: () => status,
     onStatus: (listener) => (listeners.add(listener), () => void listeners.delete(listener)),
   }
-  const become = (role: string, ready: boolean): void =>
-    listeners.forEach((listener) => listener({ role, ready } as RaftStatus))
+  const become = (role: string, ready: boolean): void => {
+    status = { role, ready } as RaftStatus
+    for (const listener of listeners) listener(status)
+  }
   const task = (name: string) => (): Stop => (events.push(`+${name}`), () => void events.push(`-${name}`))
-  const stopLeading = whileLeader(raft, [task('a'), task('b')])
-  become('leader', false)
-  expect(events).toEqual([])
+  const stopLeading = whileLeader(raft, log.store, [task('a'), task('b')])
   become('leader', true)
+  expect(events).toEqual([])
+  log.write({ type: 'raise-format-level', level: floorLevel })
+  expect(events).toEqual(['+a', '+b'])
   become('leader', true)
   become('follower', false)
+  become('leader', false)
+  expect(events).toHaveLength(4)
   become('leader', true)
   stopLeading()
   expect(events.join(' ')).toBe('+a +b -b -a +a +b -b -a')

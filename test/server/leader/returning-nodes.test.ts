@@ -67,23 +67,3 @@ test('the instances of a restored node that gossip does not know count as lost',
   await world.offeredAfter(1)
   expect(world.commands.at(-1)).toMatchObject({ node: 'a', ending: { cause: 'failing' } })
 })
-
-test.each([
-  { level: 5, isFirst: true, offered: ['db'] },
-  { level: 5, isFirst: false, offered: all },
-  { level: 6, isFirst: true, offered: ['db', 'foreign'] },
-])('without marks, only a restarted agent loses all that it does not list: %j', async (each) => {
-  const world = new SyncWorld('critical', currentTags, each.level)
-  await world.offeredAfter(1)
-  await world.inventory(['db'], { isFirst: each.isFirst })
-  expect(await world.offeredAfter(1)).toEqual(each.offered)
-})
-
-test('without marks, an instance of a restarted agent keeps the checks that others have added', async () => {
-  const world = new SyncWorld('critical', currentTags, 5)
-  const checks = [aCheck({ id: 'audit', serviceId: 'db', status: 'critical' })]
-  world.log.register({ node, skipNodeUpdate: true, service: undefined, checks })
-  await world.offeredAfter(1)
-  await world.inventory(['db', 'web'], { isFirst: true })
-  expect(await world.offeredAfter(1)).toEqual(['web'])
-})

@@ -169,7 +169,7 @@ test('an inventory whose ticket becomes void during its writes fences them, and 
   const taken = tickets.takeInventory(
     'a',
     't',
-    { serviceIds: ['db'], checkIds: [], hasLostData: false, isFirst: false },
+    { serviceIds: ['db'], checkIds: [], hasLostData: false },
     () => false,
   )
   tickets.voidTicket('A')

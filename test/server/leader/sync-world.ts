@@ -1,3 +1,4 @@
+import { floorLevel } from '../../../src/base/format-level.ts'
 import { expect } from 'vitest'
 import { SyncRequestPacer } from '../../../src/agent/membership/sync-request-pacer.ts'
 import { processTag, processTagOf } from '../../../src/agent/membership/sync-requests.ts'
@@ -34,14 +35,14 @@ export class SyncWorld {
   #isWoken = false
   #ids = 0
 
-  constructor(status: 'passing' | 'critical', tags: PoolMember['tags'] = currentTags, level = 6) {
+  constructor(status: 'passing' | 'critical', tags: PoolMember['tags'] = currentTags) {
     const { log } = this
     this.member = { ...serverMember('a', 'dc1'), tags: { role: 'node', id: 'id', ...tags } }
     this.pool = new FakePool(serverMember('s', 'dc1'), this.member)
-    log.write({ type: 'raise-format-level', level })
+    log.write({ type: 'raise-format-level', level: floorLevel })
     for (const key of ['cluster-id', 'mesh-root'] as const)
       log.write({ type: 'set-metadata', key, value: 'x' })
-    const mark = level >= 6 && ({ byAgent: 'set-tags' } as const)
+    const mark = { byAgent: 'set-tags' } as const
     for (const id of ['db', 'web'])
       log.register({ node, service: aService({ id, name: id }), checks: [], ...mark })
     const checks = [aCheck({ id: 'serfHealth', status })]
@@ -102,8 +103,8 @@ export class SyncWorld {
     return issued?.ticket ?? ''
   }
 
-  async inventory(serviceIds: string[], { hasLostData = false, isFirst = false, ticket = '' } = {}) {
-    const inventory = { serviceIds, checkIds: [], hasLostData, isFirst }
+  async inventory(serviceIds: string[], { hasLostData = false, ticket = '' } = {}) {
+    const inventory = { serviceIds, checkIds: [], hasLostData }
     return this.tickets.takeInventory(
       'a',
       ticket || (await this.ticket()),

@@ -51,15 +51,6 @@ test('changes during a pass or its pause cause one more pass', async () => {
   expect(passes).toEqual([0, 1_500])
 })
 
-test('a task waits for its format level', async () => {
-  const { registry, passes, pass } = leading({ level: 5, run: async () => {} })
-  await pass(1_000)
-  expect(passes).toEqual([])
-  registry.write({ type: 'raise-format-level', level: 5 })
-  await pass(0)
-  expect(passes).toEqual([1_000])
-})
-
 test('a task that keeps failing is retried more slowly, warns once, and has a condition until it works', async () => {
   let isBroken = true
   const { loop, warnings, passes, pass } = leading({

@@ -467,21 +467,9 @@ describe('after an upgrade', () => {
   test('a state above the default may grow by a quarter, and a restart grants no more', async () => {
     const leader = await upgraded().fill()
     expect(leader.usedBytes / MiB).toBeCloseTo(10, 1)
-    expect(leader.quota.floorToRecord()).toBeUndefined()
-    leader.log.write({ type: 'raise-format-level', level: 4 })
     leader.log.write({ type: 'set-metadata', key: 'quota-floor', value: leader.quota.floorToRecord() ?? '' })
     expect(leader.restart().floorToRecord()).toBeUndefined()
     await expect(leader.start().write(put('more', 100_000))).rejects.toThrow('at an upgrade')
-  })
-
-  test('what a leader of the old release adds in between gets its headroom too', async () => {
-    const leader = upgraded()
-    Object.assign(leader.status, { role: 'follower', leader: 'b' })
-    leader.clock.advance(5_000)
-    for (let at = 8; at < 16; at++) leader.log.write(put(`old/${at}`, MiB))
-    Object.assign(leader.status, { role: 'leader', leader: 'a' })
-    await leader.fill()
-    expect(leader.usedBytes / MiB).toBeCloseTo(20, 1)
   })
 })
 

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { floorLevel } from '../../../src/base/format-level.ts'
 import { FormatLevels } from '../../../src/server/raft-group/format-levels.ts'
 import { ServerDirectory } from '../../../src/agent/membership/server-directory.ts'
 import { silentLogger, type Logger } from '../../../src/base/logger.ts'
@@ -80,16 +81,23 @@ test('the servers that prevent a higher level are logged once, unless that ends 
   expect(lines).toHaveLength(2)
 })
 
-test('features that need a higher level return an error with the servers to upgrade', async () => {
-  const { levels, pool } = aCluster(['a', 'b', 'c'], member('a', '2'), member('b'))
-  levels.require(1)
-  expect(() => levels.require(2)).toThrow(
-    'this needs format level 2 on all servers, but the cluster has level 1: upgrade b, c:8300, or remove format_level',
-  )
-  for (const name of ['b', 'c']) pool.tell('update', member(name, '2'))
-  expect(() => levels.require(2)).toThrow('it will rise shortly; try again')
+test('no command is written below the floor, and its caller tries again', async () => {
+  const { levels } = aCluster(['a'], member('a', String(floorLevel)))
+  expect(() => levels.require(1)).toThrow(expect.objectContaining({ code: 'raft.not-leader' }))
   await levels.raise()
-  levels.require(2)
+  levels.require(1)
+})
+
+test('features that need a higher level return an error with the servers to upgrade', () => {
+  const [current, next] = [floorLevel, floorLevel + 1]
+  const { levels, pool, state } = aCluster(['a', 'b', 'c'], member('a', `${next}`), member('b', `${current}`))
+  state.apply(1, { type: 'raise-format-level', level: current })
+  levels.require(current)
+  expect(() => levels.require(next)).toThrow(
+    `this needs format level ${next} on all servers, but the cluster has level ${current}: upgrade b, c:8300, or remove format_level`,
+  )
+  for (const name of ['b', 'c']) pool.tell('update', member(name, `${next}`))
+  expect(() => levels.require(next)).toThrow('it will rise shortly; try again')
 })
 
 test('a server that cannot read the level is named with the way out', async () => {
@@ -103,8 +111,9 @@ test('a server that cannot read the level is named with the way out', async () =
 })
 
 test('a server that gossip has never seen is named as in the catalog', () => {
-  const { levels, state } = aCluster(['a', 'b'], member('a', '2'))
+  const { levels, state } = aCluster(['a', 'b'], member('a', `${floorLevel + 1}`))
   const node = aNode({ id: 'b', name: 'server-b' })
   state.apply(1, { type: 'register', node, skipNodeUpdate: false, service: undefined, checks: [] })
-  expect(() => levels.require(2)).toThrow('upgrade server-b,')
+  state.apply(2, { type: 'raise-format-level', level: floorLevel })
+  expect(() => levels.require(floorLevel + 1)).toThrow('upgrade server-b,')
 })

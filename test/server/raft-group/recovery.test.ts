@@ -10,7 +10,8 @@ import {
   writePeersFile,
 } from '../../../src/server/raft-group/recovery.ts'
 import { DiskLog, type Configuration, type RaftServer, type RaftStatus } from '../../../src/raft/index.ts'
-import { logOfFormat } from '../../raft/store/old-log.ts'
+import { entriesFrom } from '../../raft/store/log-entries.ts'
+import { writeOldLog } from '../../raft/store/old-log.ts'
 
 let dataDir: string
 beforeEach(() => {
@@ -120,20 +121,10 @@ test.runIf(process.geteuid?.() === 0)('what root recovers stays readable for the
   expect(names).toContain('entries/0000000001.log')
 })
 
-test('recovery leaves an old log as it is, although the agent would convert it', async () => {
+test('recovery reads a log of format 1', async () => {
   writeFileSync(join(dataDir, 'node-id'), 'a')
-  const open = async (): Promise<DiskLog> => {
-    const store = new logOfFormat[1](join(dataDir, 'raft'), { node: 'a', cluster: 'eu' })
-    await store.open()
-    return store
-  }
-  const store = await open()
-  await store.forgetOldReleases()
-  await store.close()
-  await readRemains(dataDir, undefined)
-  expect(readdirSync(join(dataDir, 'raft'))).not.toContain('entries')
-  await (await open()).close()
-  expect(readdirSync(join(dataDir, 'raft'))).toContain('entries')
+  await writeOldLog(join(dataDir, 'raft'), { node: 'a', cluster: 'eu', blocks: [entriesFrom(1, [1, 2])] })
+  expect(await readRemains(dataDir, undefined)).toMatchObject({ lastIndex: 2, lastTerm: 2 })
 })
 
 describe('the end of a recovery', () => {

@@ -78,7 +78,7 @@ test('a server that is outvoted again within an hour keeps its files, and withho
   expect(again.check.conditions()).toMatchObject([{ code: 'state-differs' }])
 })
 
-test('hashes are compared from level 5 on, whatever they were before, and also after a restart from a snapshot', () => {
+test('hashes are compared from the floor on, whatever they were before, and also after a restart from a snapshot', () => {
   const raise = (level: number): Buffer => encodeCommand({ type: 'raise-format-level', level })
   const [one, other] = [[3, 4], [4]].map((levels) => {
     const state = newStore()
@@ -86,7 +86,7 @@ test('hashes are compared from level 5 on, whatever they were before, and also a
     const machine = samples.watching(stateMachine(state))
     for (const level of levels) machine.apply(level, raise(level))
     expect(samples.upTo(4)).toEqual([])
-    machine.apply(5, raise(5))
+    machine.apply(5, raise(10))
     const restore = machine.restore('snapshot')
     for (const chunk of machine.snapshot()) restore.add(chunk)
     restore.finish(5)

@@ -187,11 +187,11 @@ test('a transaction whose rows are too large to retain is not executed again', a
   expect([codeOf(await write.retry()), leader.lastIndex]).toEqual(['raft.outcome-unknown', appliedIndex])
 })
 
-test('below format level 6, a server offers nothing to stamp with', () => {
+test('below the floor, a server offers nothing to stamp with', () => {
   const raft = { status: () => ({ commit: 7, lastIndex: 9 }) }
   const commitAt = (formatLevel: number) =>
     commitOf({ raft, state: { formatLevel, indexOffset: 100, metadata: () => 'ours' } } as never)
-  expect([5, 6].map(commitAt)).toEqual([undefined, { cluster: 'ours', position: 7 }])
+  expect([9, 10].map(commitAt)).toEqual([undefined, { cluster: 'ours', position: 7 }])
 })
 
 test('of the two commands that delete the initial token, only the last has the stamp', async () => {

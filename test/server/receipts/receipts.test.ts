@@ -37,7 +37,7 @@ test('the oldest details make room for new ones, and their receipts stay', () =>
 test('the layout of a stamped log entry never changes', () => {
   const command = { type: 'reap-tombstones', upTo: 1, atMost: 1 } as const
   const stamp = { key: '\u00ff'.repeat(16), recordId: 'id' }
-  const entry = withAuthor(encodeCommand(command, 7, 6, undefined, stamp), 'a')
+  const entry = withAuthor(encodeCommand(command, 7, undefined, stamp), 'a')
   expect(entry.toString('hex', 0, 30)).toBe(`0b000000075d0001615e${'ff'.repeat(16)}02696405`)
   expect([timeOf(entry), authorOf(entry), stampOf(entry), decodeCommand(entry)]).toEqual([
     7,

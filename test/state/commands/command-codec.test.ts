@@ -32,10 +32,9 @@ test.each(commands)(
 )
 
 test.each(commands.filter(({ type }) => type === 'register'))(
-  'at format level 3, a registration takes less space and means the same',
+  'a registration as a row means the same',
   (command) => {
-    const bytes = encodeCommand(command, 1_700_000_000, 3)
-    expect(bytes.length).toBeLessThan(encodeCommand(command, 1_700_000_000, 2).length / 1.5)
+    const bytes = encodeCommand(command, 1_700_000_000)
     // Missing and undefined fields are different records.
     expect(decodeCommand(bytes)).toStrictEqual(command)
     expect(timeOf(bytes)).toBe(1_700_000_000)
@@ -55,7 +54,7 @@ test.each([
     checks: [],
   } as const
   const command = { ...plain, ...fields }
-  expect(decodeCommand(encodeCommand(command, undefined, 3))).toStrictEqual(command)
+  expect(decodeCommand(encodeCommand(command))).toStrictEqual(command)
 })
 
 test('the encoding of a registration never changes', () => {
@@ -64,7 +63,7 @@ test('the encoding of a registration never changes', () => {
     service: aService({ id: 's', name: 'w', tags: ['t'], port: 80 }),
     checks: [aCheck({ id: 'c', name: 'd', status: 'passing', serviceId: 's' })],
   }
-  const bytes = encodeCommand({ type: 'register', node, skipNodeUpdate: true, service, checks }, undefined, 3)
+  const bytes = encodeCommand({ type: 'register', node, skipNodeUpdate: true, service, checks })
   expect(bytes.toString('hex')).toBe(
     '0c9495a169a16ea161d40000de0001a16da131c39ba173a177a091a174a050d40000d400000101c2919aa163a164a770617373696e67a0a0a173a0a0a0de0000',
   )
@@ -73,7 +72,7 @@ test('the encoding of a registration never changes', () => {
 test('the numbers of commands and the encoding of a KV entry never change, because logs outlive releases', () => {
   const bytes = encodeCommand({ type: 'kv-set', key: 'k', value: Buffer.from('v'), flags: 1, cas: 2 })
   expect(bytes.toString('hex')).toBe('0194a16bc401760102')
-  expect(commands.map((command) => encodeCommand(command)[0])).toEqual([1, 1, 1, 4, 5, 6, 7, 40, 3, 2, 2])
+  expect(commands.map((command) => encodeCommand(command)[0])).toEqual([1, 1, 1, 4, 5, 6, 7, 40, 3, 12, 12])
 })
 
 test('a value is a slice of the entry, not a copy', () => {

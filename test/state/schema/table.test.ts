@@ -64,7 +64,7 @@ function cluster(level = newestLevel): {
   return {
     store,
     write(...changes) {
-      const entry = encodeCommand(changeTable(teams, changes), undefined, level, store.schema)
+      const entry = encodeCommand(changeTable(teams, changes), undefined, store.schema)
       const result = store.apply(store.applied + 1, decodeCommand(entry, store.schema))
       store.flush()
       return result
@@ -230,7 +230,7 @@ test('an unused table leaves no trace, so releases without it read the snapshot'
 test('a release without the table refuses its commands and records, and says what to do', () => {
   const { store, write } = cluster()
   write(put('web'))
-  const entry = encodeCommand(changeTable(teams, [put('web')]), undefined, newestLevel, store.schema)
+  const entry = encodeCommand(changeTable(teams, [put('web')]), undefined, store.schema)
   expect([entry[0], store.schema.levelOf('change team')]).toEqual([230, newestLevel])
   expect(() => decodeCommand(entry, newStore().schema)).toThrow(/type 230.*update this server/)
   expect(() => restored(bytesOf(store), 3, newStore())).toThrow(/kind 230.*update this server/)

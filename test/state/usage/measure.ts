@@ -116,7 +116,7 @@ function filled({ commands }: Workload): StateStore {
   store.apply(index, { type: 'raise-format-level', level: 3 })
   for (let at = 0; at < count; at++) {
     for (const command of commands(at))
-      store.apply(++index, decodeCommand(encodeCommand(command, undefined, 3, store.schema), store.schema))
+      store.apply(++index, decodeCommand(encodeCommand(command, undefined, store.schema), store.schema))
   }
   // Readers leave cached objects behind.
   for (const name of store.services().run().value.keys()) store.instances(name).run()

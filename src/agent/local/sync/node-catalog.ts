@@ -66,7 +66,6 @@ export class NodeCatalog {
     this.#stopped.cancel()
   }
 
-  /** A leader of 0.10.0 ignores `IsStart` and `WantsReads`. */
   async fetchTicket(): Promise<TicketResult | Refusal> {
     const { node, processSecret } = this.#parts
     const reply = await this.#ask('PUT', ticketPath, {
@@ -85,7 +84,7 @@ export class NodeCatalog {
   }
 
   async sendInventory(
-    { serviceIds, checkIds, hasLostData, isFirst }: Inventory,
+    { serviceIds, checkIds, hasLostData }: Inventory,
     ticket: string,
   ): Promise<InventoryResult | Refusal> {
     const body = {
@@ -93,7 +92,6 @@ export class NodeCatalog {
       ServiceIDs: serviceIds,
       CheckIDs: checkIds,
       HasLostData: hasLostData,
-      IsFirst: isFirst,
     }
     const reply = await this.#ask('PUT', inventoryPath, { body, headers: { [ticketHeader]: ticket } })
     return decoded(reply, ({ Ticket, HasRemoved }) => ({
@@ -162,10 +160,7 @@ export class NodeCatalog {
   }
 }
 
-/**
- * `?results` needs only write permission on the node. Why an instance has ended goes into the query, which
- * older servers ignore, whereas they would reject an unknown field in the body.
- */
+/** `?results` needs only write permission on the node. */
 function targetOf({ change, isResults }: SentChange): string {
   if (change.kind === 'register' || change.kind === 'register-node')
     return `/v1/catalog/register${isResults ? '?results' : ''}`
@@ -176,9 +171,7 @@ function targetOf({ change, isResults }: SentChange): string {
 const byErrorCode: Readonly<Record<string, Refusal['code']>> = {
   'access.denied': 'forbidden',
   'limits.state-quota': 'over-quota',
-  'cluster.too-old': 'unsupported',
-  'api.bad-request': 'unsupported',
-  'api.not-found': 'unsupported',
+  'api.bad-request': 'conflict',
   'sync.ticket-void': 'void-ticket',
   'raft.no-leader': 'no-leader',
   'catalog.unknown-id': 'absent',

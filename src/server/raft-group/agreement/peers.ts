@@ -13,7 +13,7 @@ interface Question {
   readonly from: ServerId
   /** Where the requesting server is. Only sent to a possible copy of itself. */
   readonly address?: string
-  /** Only sent to a server of another cluster. Release 0.7.0 ignores it. */
+  /** Only sent to a server of another cluster. */
   readonly sender?: NamedServer | undefined
   /** The requesting server's newest sample. */
   readonly sample?: Sample | undefined

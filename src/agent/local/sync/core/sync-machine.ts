@@ -70,8 +70,6 @@ export class SyncMachine {
   readonly #ticket = new Ticket()
   /** The next pass publishes the output of these checks, although it is not due. */
   readonly #urgentOutputs = new Set<string>()
-  /** The IDs of the services that the catalog has without the fields of format level 4. */
-  readonly #reduced = new Set<string>()
   #phase: Phase = { is: 'stopped' }
   #nowMs = 0
   #known: KnownContents | undefined
@@ -83,7 +81,6 @@ export class SyncMachine {
   /** Set if the last read was partial. */
   #hidden: HiddenResults | undefined
   #hasLostData: boolean
-  #isFirstInventory = true
   /** A precaution has arrived during the first pass. */
   #hasPrecaution = false
   /** Counts local changes. */
@@ -239,9 +236,8 @@ export class SyncMachine {
   }
 
   #onTicket(result: TicketResult | Refusal): void {
-    // A denial, or a server without tickets, must not stop health updates: the pass goes on without one.
-    const isTransient = 'code' in result && !isDenial(result) && result.code !== 'unsupported'
-    if (isTransient) {
+    // A denial must not stop health updates: the pass goes on without a ticket.
+    if ('code' in result && !isDenial(result)) {
       this.#ticket.isDue = true
       return this.#endPass({ isAnswered: false, refusal: result })
     }
@@ -314,7 +310,9 @@ export class SyncMachine {
     const differences = this.#differences(local, known)
     // Only a successful read can reveal what others have changed.
     if (read && !this.#schedule.readDenial) {
-      const changes = differences.filter((change) => !this.#isExplained(change, known))
+      const changes = differences.filter(
+        (change) => this.#gaps !== 'hidden' || !mayBeUnreadable(change, known),
+      )
       reportForeign(this.#log, { local, before: read.before, changes })
     }
     const isExact = this.#gaps === 'none'
@@ -342,7 +340,6 @@ export class SyncMachine {
       serviceIds: [...local.services.keys()],
       checkIds: [...local.checks.keys()],
       hasLostData: this.#hasLostData,
-      isFirst: this.#isFirstInventory,
     }
     this.#phase = { is: 'writing', batch, inventory }
     this.#endIfWritten(this.#phase)
@@ -361,13 +358,7 @@ export class SyncMachine {
     return heldBack?.size ? withoutServices(due, heldBack, known) : due
   }
 
-  /** Whether a difference after a read has another cause than a change by somebody else. */
-  #isExplained(change: CatalogChange, known: NodeContents): boolean {
-    const isReduced = change.kind === 'register' && change.service && this.#reduced.has(change.service.id)
-    return isReduced || (this.#gaps === 'hidden' && mayBeUnreadable(change, known))
-  }
-
-  #onDecided({ wanted, sent, reducedFor }: Write, refusal: Refusal | undefined): void {
+  #onDecided({ wanted, sent }: Write, refusal: Refusal | undefined): void {
     const { change } = wanted
     // Only a complete view of the catalog proves that a service is not in it.
     const isUnlisted = this.#gaps === 'none' && isNewService(change, this.#known)
@@ -378,22 +369,8 @@ export class SyncMachine {
     tagsAfterWrite(sent).forEach(this.#emit)
     // If the check is registered again, its result must be sent again.
     if (change.kind === 'deregister-check') this.#hidden?.forget(change.id)
-    if (change.kind === 'deregister-service') {
-      this.#reduced.delete(change.id)
-      // The removal has freed quota, so a rejected replacement need not wait for the next periodic read.
-      if (this.#denials.isOverQuota) this.#schedule.readBy(this.#nowMs)
-    }
-    // Older servers take a service only without its newer fields. That gets one warning, not one for each
-    // write.
-    if (change.kind !== 'register' || !change.service) return
-    const { id, ports } = change.service
-    const wasReduced = this.#reduced.delete(id)
-    if (!reducedFor) return
-    this.#reduced.add(id)
-    const message = ports
-      ? 'the catalog only has the default port of this service until all servers are upgraded'
-      : 'this service is not part of the service mesh until all servers are upgraded'
-    if (!wasReduced) this.#log.warn(message, { service: id, reason: reducedFor.reason })
+    // The removal has freed quota, so a rejected replacement need not wait for the next periodic read.
+    if (change.kind === 'deregister-service' && this.#denials.isOverQuota) this.#schedule.readBy(this.#nowMs)
   }
 
   #endIfWritten({ batch, inventory }: Extract<Phase, { is: 'writing' }>): void {
@@ -418,8 +395,6 @@ export class SyncMachine {
     const ticket = this.#ticket
     if ('code' in result) {
       if (result.code === 'void-ticket') return this.#onVoid(result)
-      // A leader that takes no inventories would not take a retry either.
-      if (result.code === 'unsupported') return this.#endPass(outcome)
       // An inventory uses up its ticket, and the reply with the next one may have been lost.
       ticket.isDue = true
       return this.#endPass({ ...outcome, refusal: result })
@@ -436,9 +411,8 @@ export class SyncMachine {
 
   #noteInventory(): void {
     this.#ticket.needsInventory = false
-    // These two let the leader remove even what others have registered, which must happen only once.
+    // This lets the leader remove even what others have registered, which must happen only once.
     this.#hasLostData = false
-    this.#isFirstInventory = false
   }
 
   /**

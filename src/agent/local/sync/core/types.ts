@@ -142,13 +142,11 @@ export type RefusalCode =
   /** The token does not exist, or its permissions are unknown. */
   | 'bad-token'
   | 'over-quota'
-  /** The servers may be too old for this request, or for a field of the change. */
-  | 'unsupported'
   /** The service or check does not exist. */
   | 'absent'
   | 'no-leader'
   | 'void-ticket'
-  /** The catalog has rejected the change for another reason, such as a node name that is taken. */
+  /** The catalog has rejected the change for another reason, such as an invalid field or a node name that is taken. */
   | 'conflict'
   /** Anything else, including a timeout. The change may have taken effect. */
   | 'failed'

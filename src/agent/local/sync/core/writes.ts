@@ -4,7 +4,6 @@
  */
 import { anonymousSecret } from '../../../../access/built-in.ts'
 import { invariant } from '../../../../base/invariant.ts'
-import { hasLevel4Fields, withoutLevel4Fields } from '../../../../records/service.ts'
 import type { CheckData } from '../../../../state/records.ts'
 import { type CatalogChange, same } from './compare.ts'
 import { asResults, resultsIn } from './denials.ts'
@@ -21,11 +20,6 @@ export interface Write {
   readonly sent: SentChange
   /** The first denial of an earlier form. */
   readonly denial?: Refusal | undefined
-  /**
-   * Why the service is sent without named ports, `Proxy` and `Connect`, which a cluster below format level 4
-   * rejects.
-   */
-  readonly reducedFor?: Refusal | undefined
   /** `sent` has only the result of this check, which the agent cannot see in the catalog. */
   readonly hiddenCheck?: CheckData
 }
@@ -163,11 +157,6 @@ function nextForm(write: Write, refusal: Refusal, known: KnownContents): Write |
   const { change } = sent
   // Only services and checks have other forms, and bare results are the last of them.
   if (change.kind !== 'register' || sent.isResults) return undefined
-  // During an upgrade, a service with only its default port is better than none.
-  if (refusal.code === 'unsupported' && change.service && hasLevel4Fields(change.service)) {
-    const reduced = { ...change, service: withoutLevel4Fields(change.service) }
-    return { ...write, sent: { ...sent, change: reduced }, reducedFor: refusal }
-  }
   if (!isDenial(refusal)) return undefined
   const denial = write.denial ?? refusal
   const { formerToken, ...others } = sent
@@ -184,9 +173,7 @@ function nextForm(write: Write, refusal: Refusal, known: KnownContents): Write |
 
 /** Adds an accepted change to `known`. Returns the denial of what it has left out. */
 function accept({ wanted: { change }, sent, denial }: Write, known: KnownContents): Refusal | undefined {
-  // A reduced service counts as complete until the next read. Otherwise every check result would send it
-  // again.
-  apply(sent.isResults ? sent.change : change, known)
+  apply(sent.change, known)
   if (!sent.isResults || change.kind !== 'register') return undefined
   // Only results were accepted. If the change had nothing else, nothing remains denied.
   const isAll = !change.service && change.checks.every((check) => same(check, known.checks.get(check.id)))

@@ -105,12 +105,10 @@ describe('a ticket', () => {
 })
 
 describe('an inventory', () => {
-  test('lists the checks too, and says whether it is the first of its process', () => {
+  test('lists the checks too', () => {
     const world = synced()
-    play(world, 'restart; wait 0; sync-requested; wait 0')
-    expect(effectsOf(world, 'inventory')).toMatchObject(
-      [true, false].map((isFirst) => ({ inventory: { checkIds: ['alive'], isFirst } })),
-    )
+    play(world, 'sync-requested; wait 0')
+    expect(effectsOf(world, 'inventory')).toMatchObject([{ inventory: { checkIds: ['alive'] } }])
   })
 
   test.each([
@@ -122,13 +120,10 @@ describe('an inventory', () => {
     expect(lines.includes('inventory web db')).toBe(follows)
   })
 
-  test.each([
-    ['void-ticket', 0, 3],
-    ['unsupported', 10, 1],
-  ])('that ends as %s is sent, within %i s, %i times', (code, seconds, times) => {
-    const world = synced(`refuse ${code} inventory`)
-    play(world, `sync-requested; wait ${seconds}`)
-    expect(effectsOf(world, 'inventory')).toHaveLength(times)
+  test('whose ticket is void is sent three times without a pause', () => {
+    const world = synced('refuse void-ticket inventory')
+    play(world, 'sync-requested; wait 0')
+    expect(effectsOf(world, 'inventory')).toHaveLength(3)
   })
 })
 
@@ -142,11 +137,11 @@ describe('an agent that may not read', () => {
       'write db',
       'inventory web db',
     ])
-    const world = synced('refuse unsupported ticket; restart; wait 0')
+    const world = synced('refuse forbidden ticket; restart; wait 0')
     play(world, blind)
     expect(play(world, 'register db; sync-now; wait 0')).toEqual([
       'ticket',
-      'unsupported',
+      'forbidden',
       'read',
       'forbidden',
       'write db',
@@ -276,11 +271,6 @@ test.each([
   ['catalog-refuses', 'hide-services; sync-now'],
 ])('a denied service counts as unlisted only if that is certain: %s after "%s"', (code, commands) => {
   expect(synced(`refuse forbidden write; ${commands}; wait 0`).machine.conditions()).toMatchObject([{ code }])
-})
-
-test('a service that loses its named ports is warned of again when it returns', () => {
-  const world = synced('refuse unsupported ports; register db ports; wait 0; deregister db; wait 0')
-  expect(play(world, 'register db ports; wait 0').at(-1)).toContain('only has the default port')
 })
 
 test('a check that is removed and registered again is sent again', () => {

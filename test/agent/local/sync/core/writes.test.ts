@@ -76,18 +76,14 @@ test('only an accepted service or check shows that health reaches the catalog', 
   expect([node, web].map(isAnswered)).toEqual([false, true])
 })
 
-const withPorts = {
-  ...web,
-  service: aService('web', { ports: [{ name: 'http', port: 80, isDefault: true }] }),
-}
 const failing = { ...alive, status: 'critical' } as const
 const result = { ...web, service: undefined, checks: [failing] }
 
 test.each<[RefusalCode, CatalogChange]>([
   ['absent', result],
-  ['unsupported', result],
-  ['unsupported', web],
-  ['failed', withPorts],
+  ['conflict', result],
+  ['conflict', web],
+  ['failed', web],
 ])('a registration that ends as %s has failed, and has no other form (%#)', (code, change) => {
   expect(send([change], [code]).batch.outcome?.refusal?.code).toBe(code)
 })
