@@ -100,10 +100,10 @@ export const mutations: Readonly<Record<string, Mutation>> = {
   },
   'forwarded-write-repeated': {
     file: 'src/server/handler.ts',
-    find: `if (!(error instanceof LinkLost) || !attempts.survives(error)) return replyOf(error)`,
-    replace: `if (!(error instanceof LinkLost)) return replyOf(error)`,
+    find: 'leaderAddress), { ...request, headers })',
+    replace: 'leaderAddress), { ...request, headers, stamp: undefined })',
     effect:
-      'A write without a stamp whose reply is lost between the leader and a follower is applied twice, so it overwrites a later write, or a check-and-set that succeeded answers false.',
+      'A follower forwards writes without their stamps. One whose reply is lost is applied twice, so it overwrites a later write, or a check-and-set that succeeded answers false.',
   },
   'follower-waits-for-silent-leader': {
     file: 'src/server/handler.ts',
