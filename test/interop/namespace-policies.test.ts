@@ -1,4 +1,5 @@
 /** Consul's agents know no namespaces, but meet policies with blocks. If they failed on one, `down_policy` would allow everything. */
+import { randomUUID } from 'node:crypto'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -41,7 +42,11 @@ beforeAll(async () => {
   await eventually('it has a namespace', () => primary.put('/v1/namespace', { Name: 'dev' }))
   for (const [Name, Rules] of Object.entries(policies)) await primary.put('/v1/acl/policy', { Name, Rules })
   await consul.start()
-  await eventually('it reaches the primary', () => consul.get('/v1/acl/policies'))
+  // It starts in Consul's legacy mode, in which it cannot resolve any token, so `down_policy` applies.
+  await eventually('it refuses an unknown token', async () => {
+    const api = new ApiClient({ address: `${consul.host}:8500`, token: randomUUID() })
+    return (await api.request('GET', '/v1/agent/self')).status === 403
+  })
 })
 afterAll(async () => {
   await Promise.all([primary, consul].map((agent) => agent.kill()))
