@@ -4,8 +4,8 @@ import { Client } from '../../sdk/src/index.ts'
 import { startAgent } from '../../src/index.ts'
 import { runWith } from '../cli/fake-environment.ts'
 
-async function start(settings: Parameters<typeof startAgent>[0]) {
-  const agent = await startAgent(settings, { log: () => {} })
+async function start() {
+  const agent = await startAgent({}, { log: () => {} })
   onTestFinished(() => agent.stop())
   const kv = (...argv: string[]) =>
     runWith(['kv', ...argv], { environment: { CONSUL_HTTP_ADDR: agent.address } })
@@ -13,7 +13,7 @@ async function start(settings: Parameters<typeof startAgent>[0]) {
 }
 
 test('commands keep the expiry, and a watcher sees the key go', async () => {
-  const { client, kv } = await start({})
+  const { client, kv } = await start()
   await kv('put', '-expire=1h', '-flags=7', 'a', 'x')
   expect((await kv('get', '-detailed', 'a')).stdout).toMatch(/^Expire +1h0m0s\nFlags +7$/m)
   await kv('import', '-prefix=copy', (await kv('export')).stdout)
@@ -21,10 +21,4 @@ test('commands keep the expiry, and a watcher sees the key go', async () => {
   await client.kv.set('a', 'y', { expire: '1s' })
   for await (const { data } of client.kv.get('a').replies()) if (!data) break
   expect(await client.kv.history('a')).toMatchObject([{ Deleted: true }, { text: 'y' }, { text: 'x' }])
-})
-
-test('below format level 4 the write is refused', async () => {
-  const { client } = await start({ format_level: 3 })
-  await expect(client.kv.set('a', 'x', { expire: '1s' })).rejects.toThrow('needs format level 4')
-  expect(await client.kv.get('a')).toBeUndefined()
 })

@@ -30,12 +30,3 @@ test('programs register named ports and find instances by them', async () => {
   expect(await client.findService('api', { port: 'grpc' })).toMatchObject([{ host: '10.0.0.2:9090' }])
   await own.close()
 })
-
-test('below format level 4, the catalog refuses them and an agent publishes the default port', async () => {
-  const { client } = await start({ format_level: 3 })
-  const Ports = [{ Name: 'http', Port: 80, Default: true }]
-  const external = { Node: 'db', Address: '10.0.0.9', Service: { Service: 'api', Ports } }
-  await expect(client.catalog.register(external)).rejects.toThrow('needs format level 4')
-  await client.agent.registerService({ Name: 'api', Ports })
-  expect((await client.findService('api')).map(({ port, ports }) => [port, ports])).toEqual([[80, undefined]])
-})

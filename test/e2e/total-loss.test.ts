@@ -161,10 +161,10 @@ test('neither a restart of all servers nor a replaced one restores again, or nee
   expect(servers.map(({ output }) => output).join()).not.toContain('restoring bootstrap_snapshot')
 })
 
-test('a client also comes back after a plain restore into servers with an older format level, but not before', async () => {
+test('a client also comes back after a plain restore, but not before', async () => {
   const temporary = crypto.randomUUID()
   client.output = ''
-  await startEmpty(() => `format_level = 4 acl { tokens { initial_management = "${temporary}" } }`)
+  await startEmpty(() => `acl { tokens { initial_management = "${temporary}" } }`)
   await eventually('the cluster works', () => call(servers[0], 'PUT /v1/kv/empty', '', temporary))
   await eventually(
     'its token is refused',
@@ -181,12 +181,16 @@ test('a single server starts from an encrypted snapshot of Consul, and gives no 
     join(folder, 'backup.key'),
     'a long passphrase',
   ]
-  const plain = new Blob([
-    readFileSync(join(import.meta.dirname, '../releases/consul/1.21.4.snap')),
-  ]).stream() as Bytes
-  writeFileSync(file, Buffer.from(await new Response(await encrypt(plain, passphrase)).arrayBuffer()))
+  const encryptFrom = async (source: string): Promise<void> => {
+    const plain = new Blob([readFileSync(source)]).stream() as Bytes
+    writeFileSync(file, Buffer.from(await new Response(await encrypt(plain, passphrase)).arrayBuffer()))
+  }
+  // The first file exceeds the quota.
+  for (let at = 0; at < 8; at++) await call(servers[0], `PUT /v1/kv/large/${at}`, 'x'.repeat(500_000))
+  await snapshot('save', join(folder, 'large.snap'))
+  await encryptFrom(join(folder, 'large.snap'))
   writeFileSync(keyFile, 'another passphrase')
-  writeFileSync(settingsOf(5), 'format_level = 1')
+  writeFileSync(settingsOf(5), 'limits { state_max_size = 1048576 }')
   const single = new AgentProcess(cluster.host(5), 'single', [
     '-server',
     '-bootstrap',
@@ -212,8 +216,7 @@ test('a single server starts from an encrypted snapshot of Consul, and gives no 
   await expect(single.get('/v1/catalog/services?stale')).rejects.toThrow(closed)
   await expect(single.put('/v1/kv/early')).rejects.toThrow(closed)
   expect((await new DnsClient(single.host).ask({ name: 'db.service.consul', type: 'A' })).code).toBe(2)
-  writeFileSync(settingsOf(5), '')
-  await single.put('/v1/agent/reload')
+  await encryptFrom(join(import.meta.dirname, '../releases/consul/1.21.4.snap'))
   const keys = await eventually('it answers', () => single.get<string[]>('/v1/kv/?keys&stale'))
   expect(keys.length).toBeGreaterThan(0)
   await says(single, 'the snapshot has tokens, but ACLs are disabled here')
