@@ -5349,7 +5349,7 @@ export interface MeshEntry {
       TLSMaxVersion?: string
       /** The cipher suites for TLS 1.2 and older. */
       CipherSuites?: string[]
-      /** The curves for the key exchange, in order of preference. Needs format level 10. */
+      /** The curves for the key exchange, in order of preference. */
       ECDHCurves?: string[]
     }
     /** For calls that it makes. */
@@ -5360,7 +5360,7 @@ export interface MeshEntry {
       TLSMaxVersion?: string
       /** The cipher suites for TLS 1.2 and older. */
       CipherSuites?: string[]
-      /** The curves for the key exchange, in order of preference. Needs format level 10. */
+      /** The curves for the key exchange, in order of preference. */
       ECDHCurves?: string[]
     }
   }

@@ -255,7 +255,7 @@ export const conditionTable = {
     'Remove overrides that are no longer needed',
   ),
   'auth-method-off': action(
-    'Nobody can log in with an [`oidc` auth method](logins.md#log-in-with-your-identity-provider): it was stored by a release without OIDC, or the cluster is [below format level 5](reference/upgrading-older-releases.md#level-5)',
+    'Nobody can log in with an [`oidc` auth method](logins.md#log-in-with-your-identity-provider): it was stored by a release without OIDC',
     'Raise the level. Otherwise check its binding rules, then run `proconsul acl auth-method update -name=NAME`, or delete it',
   ),
 
@@ -332,7 +332,7 @@ export const conditionTable = {
     'Correct the filter or the namespace, or give the watch a token with more read permissions',
   ),
   'notifications-blocked': action(
-    'A watch is sending nothing: 200 messages are queued, its token is rejected, the history is disabled, or the format level is below 4',
+    'A watch is sending nothing: 200 messages are queued, its token is rejected, or the history is disabled',
     'Fix the cause in the message',
   ),
   'notifications-differ': action(

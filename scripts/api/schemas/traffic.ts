@@ -159,7 +159,7 @@ export const trafficEntries = [
   }),
   entry('mesh', 'Settings of the whole mesh.', {
     ...tlsNotes,
-    ECDHCurves: 'The curves for the key exchange, in order of preference. Needs format level 10.',
+    ECDHCurves: 'The curves for the key exchange, in order of preference.',
     Name: 'Always `mesh`. Responses omit it.',
     TransparentProxy: 'Settings for all [transparent sidecars](../mesh/transparent.md).',
     MeshDestinationsOnly: 'They close redirected connections to addresses outside the mesh.',
