@@ -6,4 +6,9 @@
 export const firstLevel = 1
 /** This release reads every level, but writes only from this one on. A leader first raises older data to it. */
 export const floorLevel = 10
-export const newestLevel = 10
+/**
+ * What this release adds. Until a cluster has this level, its servers may run 0.11.0, or return to it. Every use of
+ * this name can be deleted when the floor rises. "Level 11" in src/state/FORMATS.md lists what else serves only that.
+ */
+export const level11 = 11
+export const newestLevel: number = level11
