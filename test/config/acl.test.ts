@@ -32,6 +32,7 @@ test('every setting of the acl section is honoured', () => {
       enableKeyListPolicy: true,
       replicatesTokens: true,
       persistsTokens: true,
+      isPersistenceRequested: true,
     },
   })
   expect(config?.acl.initialManagement?.reveal()).toBe('i')

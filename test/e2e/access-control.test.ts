@@ -58,7 +58,7 @@ test('trial mode, the first token, tokens for agents and programs, then enforcem
   onTestFailed(() => console.log(cluster.output()))
   await client.put('/v1/kv/shop/colour', 'green')
 
-  configure('acl { enabled = true trial = true default_policy = "deny" enable_token_persistence = true }')
+  configure('acl { enabled = true trial = true default_policy = "deny" }')
   await restartAll()
   expect(await statusOf(client, '', 'GET', '/v1/kv/shop/colour')).toBe(200)
   for (const path of ['/v1/acl/tokens', '/v1/snapshot', '/v1/operator/keyring']) {
@@ -87,7 +87,7 @@ test('trial mode, the first token, tokens for agents and programs, then enforcem
   await proconsul('acl policy create -name=shop', `-rules=${rules}`)
   await proconsul(`acl token update -accessor-id=${accessor} -append-policy-name=shop`)
 
-  configure('acl { enabled = true default_policy = "deny" enable_token_persistence = true }')
+  configure('acl { enabled = true default_policy = "deny" }')
   await restartAll()
   expect(await statusOf(client, secret, 'GET', '/v1/kv/shop/colour')).toBe(200)
   expect(await statusOf(client, secret, 'PUT', '/v1/kv/shop/colour')).toBe(403)

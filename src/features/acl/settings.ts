@@ -10,6 +10,13 @@ import { rule, setting, type Convert, type Resolved } from '../../config/setting
 import type { TokenPurpose } from '../../ports/agent-tokens.ts'
 
 const exampleToken = '"a2f5c2f1-0b52-4c0e-9a51-0d6d4a4f7a10"'
+
+const persistsTokens = setting('acl.enable_token_persistence', {
+  kind: 'boolean',
+  default: true,
+  help: 'Keep tokens set with acl set-agent-token across restarts, until the same token changes in acl.tokens',
+  debug: 'ACLTokens.EnablePersistence',
+})
 const cacheTtl = '30s'
 
 const trial = setting('acl.trial', {
@@ -156,11 +163,9 @@ export const aclSettings = featureSettings({
       olderNames: ['enable_acl_replication'],
       debug: 'ACLTokenReplication',
     }),
-    persistsTokens: setting('acl.enable_token_persistence', {
-      kind: 'boolean',
-      help: 'Persist tokens set with acl set-agent-token; they override acl.tokens',
-      debug: 'ACLTokens.EnablePersistence',
-    }),
+    persistsTokens,
+    /** Only then does the agent use a token file that an earlier release or Consul has left. */
+    isPersistenceRequested: rule({}, (_, resolver) => resolver.given(persistsTokens) === true),
     initialManagement: setting('acl.tokens.initial_management', {
       kind: 'text',
       help: 'Secret of a token with all permissions. The leader creates the token if it is missing, unless you deleted it',

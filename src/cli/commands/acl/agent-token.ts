@@ -7,7 +7,7 @@ const types = ['default', 'agent', 'recovery', 'replication', 'config_file_servi
 
 export const setAgentToken = agentCommand({
   purpose:
-    'Sets a token that the agent uses itself. It is lost when the agent stops, unless acl.enable_token_persistence is set.',
+    'Sets a token that the agent uses itself. It survives restarts, until the same token changes in the configuration.',
   usage: `[flags] TYPE TOKEN`,
   examples: [
     ['Set the token to register its node and services', 'agent c4d0f8df-3aba-4ab6-a7a0-35b760dc29a1'],

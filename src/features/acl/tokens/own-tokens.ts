@@ -1,19 +1,16 @@
 /**
  * The tokens that this agent uses itself. They come from its configuration or are set over HTTP, and then stored in its
- * data directory.
+ * data directory. The newer of the two applies: a stored token must not defeat the next rotation in the configuration.
  */
 import { createHash, timingSafeEqual } from 'node:crypto'
-import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { failure } from '../../../base/failure.ts'
 import type { Logger } from '../../../base/logger.ts'
 import type { Stop } from '../../../base/stop.ts'
 import { tokenPurposes, type AgentTokens, type TokenPurpose } from '../../../ports/agent-tokens.ts'
 import type { AclConfig } from '../settings.ts'
-import { replaceFile } from '../../../base/files/replace-file.ts'
 import { fileWrites } from '../../../base/files/write-queue.ts'
-
-type Secrets = Partial<Record<TokenPurpose, string>>
+import { readTokens, writeTokens, type ByPurpose } from './token-file.ts'
 
 interface Settings {
   readonly acl: AclConfig
@@ -29,7 +26,7 @@ const standIn: Readonly<Partial<Record<TokenPurpose, TokenPurpose>>> = {
 export class OwnTokens implements AgentTokens {
   #configured: AclConfig['tokens']
   /** The tokens that were set over HTTP. They take precedence over the configuration. */
-  #set: Secrets
+  #set: ByPurpose
   /** The file that stores the tokens. Undefined if they are not persisted. */
   readonly #file: string | undefined
   readonly #log: Logger
@@ -47,8 +44,12 @@ export class OwnTokens implements AgentTokens {
   static async open({ acl, dataDir }: Settings, log: Logger): Promise<OwnTokens> {
     const file = acl.persistsTokens && dataDir !== undefined ? join(dataDir, 'acl-tokens.json') : undefined
     const tokens = new OwnTokens(acl.tokens, file, log)
-    if (file !== undefined) tokens.#set = await readTokens(file)
-    tokens.#warnAboutBoth()
+    if (file === undefined) return tokens
+    const { secrets, configured } = await readTokens(file)
+    // The program that wrote such a file ignored it without the setting, so its tokens may be long outdated.
+    if (!configured && !acl.isPersistenceRequested) return tokens
+    tokens.#set = secrets
+    await tokens.#follow(configured ?? hashesOf(acl.tokens), { isSaved: configured !== undefined })
     return tokens
   }
 
@@ -67,13 +68,7 @@ export class OwnTokens implements AgentTokens {
     const before = this.get(purpose)
     this.#set = { ...this.#set, [purpose]: secret }
     if (secret !== before) for (const run of this.#listeners) run()
-    if (this.#file === undefined) return
-    const file = this.#file
-    const write = (): Promise<void> =>
-      fileWrites.run(file, () => replaceFile(file, JSON.stringify(this.#set)))
-    // Writes are serialized, so that the file ends up with the latest tokens.
-    const saved = fileWrites.unlessStalled(() => (this.#written = this.#written.then(write, write)))
-    await saved.catch(({ message }: Error) => {
+    await this.#save().catch(({ message }: Error) => {
       const reason = `the token is in use, but could not be saved and will be lost on restart: ${message}`
       throw failure('api.failed', { reason })
     })
@@ -85,18 +80,39 @@ export class OwnTokens implements AgentTokens {
     return () => void this.#listeners.delete(run)
   }
 
-  /** Call after a reload. A token that changed in the configuration replaces one set over HTTP, unless token persistence is enabled. */
+  /** Call after a reload. */
   reconfigure({ tokens }: AclConfig): void {
     const before = tokenPurposes.map((purpose) => this.get(purpose))
-    const changed = (purpose: TokenPurpose): boolean =>
-      tokens[purpose]?.reveal() !== this.#configured[purpose]?.reveal()
-    const stays = ([purpose]: [string, unknown]): boolean =>
-      this.#file !== undefined || !changed(purpose as TokenPurpose)
-    this.#set = Object.fromEntries(Object.entries(this.#set).filter(stays))
+    const earlier = hashesOf(this.#configured)
     this.#configured = tokens
-    this.#warnAboutBoth()
+    void this.#follow(earlier, { isSaved: true })
     const hasChanged = tokenPurposes.some((purpose, at) => this.get(purpose) !== before[at])
     if (hasChanged) for (const run of this.#listeners) run()
+  }
+
+  /**
+   * Forgets each token whose purpose has a new one in the configuration. A token that has only been removed there
+   * replaces nothing: operators do that after they have set its successor.
+   */
+  async #follow(earlier: ByPurpose, { isSaved }: { readonly isSaved: boolean }): Promise<void> {
+    const now = hashesOf(this.#configured)
+    const replaced = tokenPurposes.filter((each) => now[each] !== undefined && now[each] !== earlier[each])
+    const stored = Object.entries(this.#set)
+    this.#set = Object.fromEntries(stored.filter(([purpose]) => !replaced.includes(purpose as TokenPurpose)))
+    this.#warnAboutBoth()
+    if (stored.length === 0 || (isSaved && replaced.length === 0)) return
+    await this.#save().catch((error: unknown) =>
+      this.#log.warn('could not save the tokens; check the disk', { error: String(error) }),
+    )
+  }
+
+  async #save(): Promise<void> {
+    const file = this.#file
+    if (file === undefined) return
+    const write = (): Promise<void> =>
+      writeTokens(file, { secrets: this.#set, configured: hashesOf(this.#configured) })
+    // Writes are serialized, so that the file ends up with the latest tokens.
+    await fileWrites.unlessStalled(() => (this.#written = this.#written.then(write, write)))
   }
 
   #warnAboutBoth(): void {
@@ -109,17 +125,9 @@ export class OwnTokens implements AgentTokens {
 
 const digest = (secret: string): Buffer => createHash('sha256').update(secret).digest()
 
-async function readTokens(file: string): Promise<Secrets> {
-  try {
-    const stored = JSON.parse(await readFile(file, 'utf8')) as Record<string, unknown>
-    // Consul's name for the recovery token before 1.11.
-    const named = { agent_recovery: stored['agent_master'], ...stored }
-    return Object.fromEntries(
-      Object.entries(named).filter(([, secret]) => typeof secret === 'string' && secret !== ''),
-    )
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return {}
-    const reason = `${file} cannot be read: ${(error as Error).message}; repair it, or remove it and set the tokens again`
-    throw failure('agent.cannot-start', { reason })
-  }
+function hashesOf(tokens: AclConfig['tokens']): ByPurpose {
+  const secrets = tokenPurposes.map((purpose) => [purpose, tokens[purpose]?.reveal()] as const)
+  return Object.fromEntries(
+    secrets.flatMap(([purpose, secret]) => (secret ? [[purpose, digest(secret).toString('hex')]] : [])),
+  )
 }

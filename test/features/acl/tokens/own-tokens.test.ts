@@ -19,8 +19,16 @@ function newFolder(): string {
 const secrets = (tokens: Record<string, string>): AclConfig['tokens'] =>
   Object.fromEntries(Object.entries(tokens).map(([purpose, text]) => [purpose, new Secret(text)]))
 
-function open(tokens: Record<string, string>, dataDir?: string): Promise<OwnTokens> {
-  const acl = { persistsTokens: dataDir !== undefined, tokens: secrets(tokens) } as AclConfig
+function open(
+  tokens: Record<string, string>,
+  dataDir?: string,
+  isPersistenceRequested = false,
+): Promise<OwnTokens> {
+  const acl = {
+    persistsTokens: dataDir !== undefined,
+    isPersistenceRequested,
+    tokens: secrets(tokens),
+  } as AclConfig
   return OwnTokens.open({ acl, dataDir }, log)
 }
 
@@ -58,8 +66,42 @@ test('tokens that were set survive a restart and win over the configuration', as
 test('a file of Consul is understood', async () => {
   const folder = newFolder()
   writeFileSync(join(folder, 'acl-tokens.json'), '{"agent_master":"m","default":"d"}')
-  const tokens = await open({}, folder)
+  const tokens = await open({}, folder, true)
   expect([tokens.get('agent_recovery'), tokens.get('default')]).toEqual(['m', 'd'])
+})
+
+test.each([
+  ['stays the same', { agent: 'old' }, [{ agent: 'old' }], 'set'],
+  ['changes', { agent: 'old' }, [{ agent: 'new' }], 'new'],
+  ['is added', {}, [{ agent: 'new' }], 'new'],
+  ['is removed', { agent: 'old' }, [{}], 'set'],
+  ['changes, and changes back', { agent: 'old' }, [{ agent: 'new' }, { agent: 'old' }], 'old'],
+  ['has a changed neighbour', { agent: 'old' }, [{ agent: 'old', default: 'new' }], 'set'],
+])(
+  'if the configured token %s, the newer one applies after a restart or a reload',
+  async (_, first, later, expected) => {
+    const [restarted, reloaded] = [newFolder(), newFolder()]
+    await (await open(first, restarted)).set('agent', 'set')
+    const running = await open(first, reloaded)
+    await running.set('agent', 'set')
+    for (const tokens of later) {
+      await open(tokens, restarted)
+      running.reconfigure({ tokens: secrets(tokens) } as AclConfig)
+    }
+    // This write follows those of the reloads.
+    await running.set('dns', 'n')
+    const last = later.at(-1) ?? {}
+    const agents = [running, await open(last, restarted), await open(last, reloaded)]
+    expect(agents.map((each) => each.get('agent'))).toEqual([expected, expected, expected])
+  },
+)
+
+test('a file of an earlier release applies only with the setting, and then yields to the next change', async () => {
+  const folder = newFolder()
+  writeFileSync(join(folder, 'acl-tokens.json'), '{"agent":"stored"}')
+  expect((await open({ agent: 'old' }, folder)).get('agent')).toBe('old')
+  expect((await open({ agent: 'old' }, folder, true)).get('agent')).toBe('stored')
+  expect((await open({ agent: 'new' }, folder, true)).get('agent')).toBe('new')
 })
 
 test('a damaged file is named and left alone', async () => {
