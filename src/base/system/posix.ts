@@ -9,14 +9,11 @@ import type { ServiceState, System } from './system.ts'
 /** Flag values on Linux. Other systems do not provide them, but Node.js only lists interfaces that are up. */
 const flagBits = { up: 0x1, broadcast: 0x2, loopback: 0x8, 'point-to-point': 0x10, multicast: 0x1000 }
 
-/** The states of a systemd unit. Those between healthy and unhealthy are a warning. */
+/** The states of a systemd unit. All others are critical, also `activating`, which a crashing unit is between its restarts. */
 const statuses: Readonly<Record<string, ServiceState['status']>> = {
   active: 'passing',
-  activating: 'warning',
-  deactivating: 'warning',
   reloading: 'warning',
   refreshing: 'warning',
-  maintenance: 'warning',
 }
 
 export const posix: System = {

@@ -127,7 +127,11 @@ describe('a check of an OS service', () => {
 
   test.each([
     ['active', 'passing'],
-    ['activating', 'warning'],
+    ['reloading', 'warning'],
+    ['refreshing', 'warning'],
+    ['activating', 'critical'],
+    ['deactivating', 'critical'],
+    ['maintenance', 'critical'],
     ['inactive', 'critical'],
     ['failed', 'critical'],
   ])('that systemd calls %s is %s', async (state, status) => {
