@@ -185,10 +185,23 @@ describe('locks', () => {
   })
 })
 
-test('a check of the type "session" is named as the reason for a refusal', async () => {
-  const Check = { CheckID: 'sess', Name: 'sess', Type: 'session', Definition: { SessionName: 'job' } }
+test('a check of the type "session" is refused, and a stored one is named as the reason for a refusal', async () => {
+  const Check = { Node: 'näme', CheckID: 'sess', Type: 'session', Definition: { SessionName: 'job' } }
+  const refusal = {
+    status: 400,
+    text: expect.stringMatching(/'sess' has the type "session".*Use a TTL check/),
+  }
   const body = { Node: 'näme', SkipNodeUpdate: true, Check }
-  expect(await ask(api, 'PUT /v1/catalog/register', { body })).toMatchObject({ status: 200 })
+  expect(await ask(api, 'PUT /v1/catalog/register', { body })).toMatchObject(refusal)
+  expect(await ask(api, 'PUT /v1/txn', { body: [{ Check: { Verb: 'set', Check } }] })).toMatchObject(refusal)
+  const checks = [aCheck({ id: 'sess', type: 'session', status: 'critical' })]
+  world.registry.apply({
+    type: 'register',
+    node: aNode({ name: 'näme' }),
+    skipNodeUpdate: true,
+    service: undefined,
+    checks,
+  })
   expect(await create({ Name: 'job', NodeChecks: ['sess'] })).toMatchObject({
     status: 500,
     text: expect.stringMatching(

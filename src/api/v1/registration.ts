@@ -259,6 +259,10 @@ export function checkOfNode(check: Omit<CheckBody, 'ModifyIndex'>, node: string)
   if (check.Node !== '' && check.Node.toLowerCase() !== node.toLowerCase()) {
     throw refusal(`Node '${check.Node}' for check '${id}' doesn't match register request node '${node}'`)
   }
+  if (check.Type === 'session') {
+    const reason = `Check '${id}' has the type "session", which is not supported: no session would change its status. Use a TTL check instead`
+    throw failure('api.bad-request', { reason })
+  }
   // A check without a status starts as critical.
   if (check.Status !== '' && !parseStatus(check.Status)) {
     const status = JSON.stringify(check.Status)

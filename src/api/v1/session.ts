@@ -69,7 +69,7 @@ export function replayCreation(_context: unknown, _call: Call, { result, recordI
   return jsonReply({ ID: recordId })
 }
 
-/** Consul lets a session begin on a critical check of this type, and keeps the check passing while the session lasts. */
+/** A snapshot may have brought such a check. Consul lets a session begin on a critical check of this type, and keeps the check passing while the session lasts. */
 function sessionCheckAdvice({ registry }: RegistryContext, session: SessionData): string {
   const ids = new Set(checksOf(session))
   const checks = registry.state.nodeChecks(session.node).run().value
