@@ -3,6 +3,7 @@ import type { ClassifiedHandler } from '../ports/route.ts'
 import type { AgentContext } from './agent-context.ts'
 import { agentRoutes } from './routing/agent-routes.ts'
 import { dispatcher, type DispatchParts } from './dispatch.ts'
+import { withHeartbeatRights } from './heartbeat-rights.ts'
 import { bindRoutes, type Handlers } from './routing/route.ts'
 
 interface AgentApiParts extends AgentContext, DispatchParts {
@@ -18,7 +19,7 @@ export function createAgentApi({
   ...context
 }: AgentApiParts): ClassifiedHandler {
   const bound = [...bindRoutes(agentRoutes, context), ...features.flatMap((handlers) => handlers(context))]
-  return dispatcher(bound, { routes, log, access })
+  return dispatcher(bound, { routes, log, access: access && withHeartbeatRights(access, context) })
 }
 
 /** Combines both APIs: requests about this agent are handled here, all others by the registry. */

@@ -134,6 +134,8 @@ export interface Caller {
   readonly expiresAtMs?: number | undefined
   /** Everything is denied because no server could resolve the token. A response filtered by these permissions would be wrong. */
   readonly isUnresolved?: boolean
+  /** With `isUnresolved`: `acl.down_policy` lets the agent rely on what it has learned of tokens before. */
+  readonly trustsSavedTokens?: boolean
 }
 
 /** Resolves the tokens of requests. */

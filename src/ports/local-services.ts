@@ -142,6 +142,8 @@ export interface LocalAgent {
   readonly table?: ProxyProgress
   /** Only an agent has this. A heartbeat offers its token as a replacement for a registration's rejected token. */
   offerToken?(check: CheckData, secret: string): void
+  /** Only an agent has this. Whether it writes the check to the catalog with this token. */
+  isTokenOf?(check: CheckData, secret: string): boolean
   /** Finds removed instances by their own ID, or by that of the check whose TTL expired. */
   restorable?(kind: 'service' | 'check', id: string): readonly RestorableInstance[]
   /** Also removes its sidecar. Resolves with false if the service does not exist. The health history shows `ending`. */

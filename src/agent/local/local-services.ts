@@ -1,6 +1,7 @@
 import { setsReason } from '../../base/rules/maintenance.ts'
 import { failure } from '../../base/failure.ts'
 import { maintenanceCheckId } from '../../base/rules/check-ids.ts'
+import { isSameSecret } from '../../base/same-secret.ts'
 import type { Ending } from '../../base/rules/ending.ts'
 import {
   type CheckDefinition,
@@ -187,6 +188,10 @@ export class LocalServices implements LocalAgent {
 
   offerToken(check: Pick<CheckData, 'id' | 'serviceId'>, secret: string): void {
     this.tokens.offer(check, secret, () => this.#sync.denials())
+  }
+
+  isTokenOf(check: Pick<CheckData, 'id' | 'serviceId'>, secret: string): boolean {
+    return isSameSecret(secret, this.tokens.forCheck(check))
   }
 
   restorable(kind: 'service' | 'check', id: string): readonly RestorableInstance[] {

@@ -26,6 +26,7 @@ export function localAgentIn(locals: Pick<LocalNamespaces, 'get' | 'open'>, name
     denials: () => local()?.denials() ?? new Map(),
     onServicesChanged: (run) => local()?.onServicesChanged(run) ?? (() => {}),
     offerToken: (...given) => local()?.offerToken(...given),
+    isTokenOf: (...given) => local()?.isTokenOf(...given) ?? false,
     restorable: (...given) => local()?.restorable(...given) ?? [],
     checksForUpdate: (id) => local()?.checksForUpdate(id) ?? [],
     updateCheck: (...given) => local()?.updateCheck(...given) ?? 'unknown',

@@ -1,5 +1,6 @@
 /** The token of a service cannot remove, replace or block the checks of the node or of other services. */
 import { beforeEach, expect, test } from 'vitest'
+import { denied } from '../../../src/access/authorizers.ts'
 import { tokens } from '../../support/access-control.ts'
 import { guardedWorld } from '../../support/agent-world.ts'
 import { ask } from '../../support/api-world.ts'
@@ -109,3 +110,24 @@ test('a deregistration of a shared ID removes no check, because any instance may
   expect(await put('api', 'agent/check/deregister/up@api')).toBe(200)
   expect(owners()).toEqual({ ...before, up: undefined })
 })
+
+test.each([
+  ['its own token', 'api', 'check/pass/up', true, 200],
+  ["the token of the node's check", 'node', 'check/fail/disk', true, 200],
+  ["another registration's token", 'node', 'check/pass/up', true, 503],
+  ['no token', '', 'check/pass/up', true, 503],
+  ['its own token, for a removal', 'api', 'check/deregister/up', true, 503],
+  ['its own token, and the down policy deny', 'api', 'check/pass/up', false, 503],
+])(
+  'while no server resolves tokens, a check is changed with %s',
+  async (_, token, path, trustsSavedTokens, status) => {
+    const unresolved = { accessorId: 'unresolved', authorizer: denied, isUnresolved: true, trustsSavedTokens }
+    let isDown = false
+    const callers = { of: (secret: string) => (isDown ? unresolved : access.callers.of(secret)) }
+    world = await guardedWorld({ access: { ...access, callers } })
+    await put('node', 'agent/check/register', { ID: 'disk', Name: 'disk', TTL: '1m' })
+    await register('api', 'up')
+    isDown = true
+    expect(await put(token, `agent/${path}`)).toBe(status)
+  },
+)

@@ -2,10 +2,11 @@
  * The tokens that this agent uses itself. They come from its configuration or are set over HTTP, and then stored in its
  * data directory. The newer of the two applies: a stored token must not defeat the next rotation in the configuration.
  */
-import { createHash, timingSafeEqual } from 'node:crypto'
+import { hash } from 'node:crypto'
 import { join } from 'node:path'
 import { failure } from '../../../base/failure.ts'
 import type { Logger } from '../../../base/logger.ts'
+import { isSameSecret } from '../../../base/same-secret.ts'
 import type { Stop } from '../../../base/stop.ts'
 import { tokenPurposes, type AgentTokens, type TokenPurpose } from '../../../ports/agent-tokens.ts'
 import type { AclConfig } from '../settings.ts'
@@ -60,8 +61,7 @@ export class OwnTokens implements AgentTokens {
   }
 
   isRecovery(secret: string): boolean {
-    const recovery = this.get('agent_recovery')
-    return secret !== '' && recovery !== '' && timingSafeEqual(digest(secret), digest(recovery))
+    return isSameSecret(secret, this.get('agent_recovery'))
   }
 
   async set(purpose: TokenPurpose, secret: string): Promise<void> {
@@ -123,11 +123,9 @@ export class OwnTokens implements AgentTokens {
   }
 }
 
-const digest = (secret: string): Buffer => createHash('sha256').update(secret).digest()
-
 function hashesOf(tokens: AclConfig['tokens']): ByPurpose {
   const secrets = tokenPurposes.map((purpose) => [purpose, tokens[purpose]?.reveal()] as const)
   return Object.fromEntries(
-    secrets.flatMap(([purpose, secret]) => (secret ? [[purpose, digest(secret).toString('hex')]] : [])),
+    secrets.flatMap(([purpose, secret]) => (secret ? [[purpose, hash('sha256', secret)]] : [])),
   )
 }

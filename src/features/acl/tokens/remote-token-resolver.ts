@@ -70,7 +70,8 @@ export class RemoteCallers implements Callers {
     this.#compiler = new PolicyCompiler(defaultPolicy, parts.log)
     const isAllowed = downPolicy === 'allow' || (downPolicy !== 'deny' && defaultPolicy === 'allow')
     const authorizer = isAllowed ? new PolicyCompiler('allow', parts.log).compile([]) : denied
-    this.#unresolved = { accessorId: 'unresolved', authorizer, isUnresolved: !isAllowed }
+    const trustsSavedTokens = !isAllowed && downPolicy !== 'deny'
+    this.#unresolved = { accessorId: 'unresolved', authorizer, isUnresolved: !isAllowed, trustsSavedTokens }
   }
 
   of(secret: string): Caller | Promise<Caller> {
