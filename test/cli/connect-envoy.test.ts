@@ -91,29 +91,40 @@ test('a token without agent:read gets the usual port, with a warning', async () 
   })
 })
 
-test('an API gateway gets no check, and leaves its port to the listeners of its entry', async () => {
+test('an API gateway leaves its port to the listeners of its entry', async () => {
   const { asked, json } = await envoy('-gateway api -register -service edge', {
     'GET /v1/agent/service/edge': [200, { Kind: 'api-gateway', ID: 'edge', Service: 'edge' }],
   })
   const body = /^PUT \S+ (.*)/.exec(asked.find((line) => line.startsWith('PUT')) ?? '')?.[1] ?? ''
   expect(JSON.parse(body)).toMatchObject({ Kind: 'api-gateway', Name: 'edge', Port: 8443 })
-  expect(JSON.parse(body)).not.toHaveProperty('Check')
   expect(json).toMatchObject({ node: { id: 'edge' } })
   expect(JSON.stringify(json)).not.toContain('"port_value":8443')
 })
 
+const remote = '-grpc-addr 198.51.100.1:8502'
+
 test.each([
-  ['0.0.0.0', '127.0.0.1:9000'],
-  ['127.0.0.4', '127.0.0.4:9000'],
-])('an API gateway that is ready at %s is checked at %s', async (host, TCP) => {
-  const { asked } = await envoy(
-    `-gateway api -register -service edge -envoy-ready-bind-address ${host} -envoy-ready-bind-port 9000`,
-    {
-      'GET /v1/agent/service/edge': [200, { Kind: 'api-gateway', ID: 'edge', Service: 'edge' }],
-    },
-  )
-  const body = /^PUT \S+ (.*)/.exec(asked.find((line) => line.startsWith('PUT')) ?? '')?.[1] ?? ''
-  expect(JSON.parse(body)).toMatchObject({ Check: { TCP } })
+  ['', '127.0.0.1:19000'],
+  ['-admin-bind 127.0.0.4:19001', '127.0.0.4:19001'],
+  ['-admin-bind 0.0.0.0:19001', '127.0.0.1:19001'],
+  ['-grpc-addr unix:///run/grpc.sock', '127.0.0.1:19000'],
+  ['-envoy-ready-bind-address 0.0.0.0 -envoy-ready-bind-port 9000', '127.0.0.1:9000'],
+  [`${remote} -envoy-ready-bind-address 198.51.100.4 -envoy-ready-bind-port 9000`, '198.51.100.4:9000'],
+  [
+    `${remote} -admin-bind 0.0.0.0:19001 -address 198.51.100.4 -bind-address a=0.0.0.0:80`,
+    '198.51.100.4:19001',
+  ],
+  [remote, undefined],
+  ['-admin-bind 127.0.0.1:0', undefined],
+])('an API gateway with "%s" is checked at %s, or else refused', async (flags, TCP) => {
+  const { asked, stderr } = await envoy(`-gateway api -register -service edge ${flags}`, {
+    'GET /v1/agent/service/edge': [200, { Kind: 'api-gateway', ID: 'edge', Service: 'edge' }],
+  })
+  const bodies = asked
+    .flatMap((line) => /^PUT \S+ (.*)/.exec(line)?.[1] ?? [])
+    .map((body) => JSON.parse(body))
+  expect(bodies).toMatchObject(TCP ? [{ Check: { TCP } }] : [])
+  expect(stderr.includes('add -envoy-ready-bind-address')).toBe(!TCP)
 })
 
 test('-register registers the gateway with its check and its addresses', async () => {

@@ -12,7 +12,13 @@ import { sidecarFor } from '../sidecar-for.ts'
 import { authoritiesIn, findAgentPort, resolveAddress } from './agent-port.ts'
 import { bootstrapJson, fileAccessLog, type Bootstrap } from './bootstrap.ts'
 import { envoyFlags, type EnvoyFlags } from './flags.ts'
-import { addressWarnings, gatewayAddress, gatewayKind, gatewayRegistration } from './gateway.ts'
+import {
+  addressWarnings,
+  gatewayAddress,
+  gatewayKind,
+  gatewayRegistration,
+  type EnvoyPlaces,
+} from './gateway.ts'
 import { becomeEnvoy, checkVersion, findEnvoy } from './launch.ts'
 import { readBootstrapConfig } from './proxy-config.ts'
 import { expectDefaultNamespace } from '../../../namespaces.ts'
@@ -59,7 +65,7 @@ async function describe(kind: string | undefined, context: Context): Promise<Boo
   const prometheus = prometheusOf(flags)
   const admin = await resolveAddress('-admin-bind', flags['admin-bind'] ?? 'localhost:19000')
   const agent = await findAgentPort(flags, api, cli)
-  const proxy = await readProxy(await chooseId(kind, context), api)
+  const proxy = await readProxy(await chooseId(kind, { admin, agent: agent.place }, context), api)
   return {
     proxyId: proxy.ID,
     nodeName: flags['node-name'] || undefined,
@@ -81,7 +87,11 @@ async function describe(kind: string | undefined, context: Context): Promise<Boo
 }
 
 /** Registers the gateway if the flags ask for that. */
-async function chooseId(kind: string | undefined, { flags, api, cli }: Context): Promise<string> {
+async function chooseId(
+  kind: string | undefined,
+  places: EnvoyPlaces,
+  { flags, api, cli }: Context,
+): Promise<string> {
   const id = flags['proxy-id'] || (flags['sidecar-for'] ? '' : cli.environment['CONNECT_PROXY_ID'])
   const serviceId = flags['sidecar-for'] || cli.environment['CONNECT_SIDECAR_FOR']
   if (flags['node-name'] && (!id || flags.register))
@@ -92,7 +102,7 @@ async function chooseId(kind: string | undefined, { flags, api, cli }: Context):
         '-register is only for gateways; add -gateway, or register the sidecar with its service',
       )
     const name = flags.service || kind
-    const registration = gatewayRegistration(flags, { kind, id: id || name, name }, thisHost())
+    const registration = gatewayRegistration(flags, { kind, id: id || name, name }, places, thisHost())
     for (const warning of addressWarnings(flags, thisHost())) cli.printError(`Warning: ${warning}`)
     await api.send('PUT', '/v1/agent/service/register', { body: JSON.stringify(registration) })
     if (!flags.bootstrap) cli.print(`Registered service: ${name}\n`)

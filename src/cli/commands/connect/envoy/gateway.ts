@@ -5,6 +5,7 @@ import { isLoopback } from '../../../../base/dial/loopback.ts'
 import { readWords } from '../../../../config/addresses.ts'
 import type { Host } from '../../../../config/host.ts'
 import { CliError } from '../../../cli-error.ts'
+import type { AgentPort } from './bootstrap.ts'
 import type { EnvoyFlags } from './flags.ts'
 
 const defaultPort = 8443
@@ -48,18 +49,25 @@ export function addressWarnings(flags: EnvoyFlags, host: Host): string[] {
 
 const json = ({ host, port }: Address) => ({ Address: host, Port: port })
 
+/** Where Envoy listens for its administrator, and where it reaches the agent. */
+export interface EnvoyPlaces {
+  readonly admin: Address
+  readonly agent: AgentPort['place']
+}
+
 /** The body for `/v1/agent/service/register`. */
 export function gatewayRegistration(
   flags: EnvoyFlags,
   { kind, id, name }: Record<'kind' | 'id' | 'name', string>,
+  places: EnvoyPlaces,
   host: Host,
 ): object {
   const lan = gatewayAddress('-address', flags.address, host)
   const wan = gatewayAddress('-wan-address', flags['wan-address'], host)
   const config = bindConfig(flags['bind-address'] ?? [], { lan, wan }, host)
   // An API gateway's listeners may use any port, not necessarily the one in its address.
-  const checked = kind === 'api-gateway' ? readyPort(flags) : lan
-  const Check = checked && {
+  const checked = kind === 'api-gateway' ? (readyPort(flags) ?? adminPort(places, lan, host)) : lan
+  const Check = {
     Name: `${kind} listening`,
     TCP: formatAddress({ ...checked, host: checked.host || '127.0.0.1' }),
     Interval: '10s',
@@ -72,7 +80,7 @@ export function gatewayRegistration(
     ...json(lan),
     TaggedAddresses: { ...(lan.host && { lan: json(lan) }), ...(wan.host && { wan: json(wan) }) },
     ...(config && { Proxy: { Config: config } }),
-    ...(Check && { Check }),
+    Check,
   }
 }
 
@@ -81,6 +89,19 @@ function readyPort(flags: EnvoyFlags): Address | undefined {
   if (!host || !port) return undefined
   return { host: host === '0.0.0.0' ? '' : isAnyAddress(host) ? '::1' : host, port }
 }
+
+/** Envoy always has this port, and a new one could collide with a listener. Throws if the agent cannot reach it. */
+function adminPort({ admin, agent }: EnvoyPlaces, lan: Address, host: Host): Address {
+  const isAgentHere = 'path' in agent || isOwn(agent.host, host)
+  const reached = isAnyAddress(admin.host) ? { ...admin, host: lan.host } : admin
+  if (admin.port > 0 && (isAgentHere || (reached.host !== '' && !isLoopback(reached.host)))) return reached
+  throw new CliError(
+    `The agent cannot check this gateway at its admin port ${formatAddress(admin)}; add -envoy-ready-bind-address and -envoy-ready-bind-port, with an address that the agent can reach`,
+  )
+}
+
+const isOwn = (ip: string, host: Host): boolean =>
+  isLoopback(ip) || host.addresses.some((own) => own.ip === ip)
 
 function bindConfig(
   binds: readonly string[],
@@ -99,8 +120,7 @@ function bindConfig(
       envoy_gateway_bind_addresses: Object.fromEntries(addresses),
     }
   }
-  const canBind = ({ host: ip }: Address): boolean =>
-    isIP(ip) !== 0 && !isAnyAddress(ip) && (isLoopback(ip) || host.addresses.some((own) => own.ip === ip))
+  const canBind = ({ host: ip }: Address): boolean => isIP(ip) !== 0 && !isAnyAddress(ip) && isOwn(ip, host)
   if (lan.host && !canBind(lan))
     throw new CliError(
       `-address=${lan.host} is not an address of this host; correct it, or set the listen address with -bind-address`,
