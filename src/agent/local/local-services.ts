@@ -1,7 +1,7 @@
 import { setsReason } from '../../base/rules/maintenance.ts'
 import { failure } from '../../base/failure.ts'
 import { maintenanceCheckId } from '../../base/rules/check-ids.ts'
-import { isSameSecret } from '../../base/same-secret.ts'
+import { isSameSecret } from '../../base/tls/same-secret.ts'
 import type { Ending } from '../../base/rules/ending.ts'
 import {
   type CheckDefinition,
