@@ -103,7 +103,7 @@ describe('defaults', () => {
         autoReload: false,
         sessionTtlMinMs: 10_000,
         raftMultiplier: 1,
-        formatLevel: 10,
+        formatLevel: newestLevel,
         receiptsMax: 262_144,
         holdMs: 7_000,
         autopilot: {

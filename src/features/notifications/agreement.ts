@@ -10,7 +10,7 @@ const tag = 'notify'
 
 /** Leaves out handlers and secrets, which may differ between servers and must not reach other agents. */
 function digestOf(watches: readonly HealthWatch[]): string | undefined {
-  const parts = watches.map(({ name, namespace, filter, forMs, recoveryForMs, format, hasConditions }) =>
+  const parts = watches.map(({ name, namespace, filter, forMs, recoveryForMs, format, asksForConditions }) =>
     // Servers of the last release must compute the same digest for the same watch.
     JSON.stringify([
       name,
@@ -18,7 +18,7 @@ function digestOf(watches: readonly HealthWatch[]): string | undefined {
       forMs,
       recoveryForMs,
       format,
-      ...(hasConditions ? ['conditions'] : []),
+      ...(asksForConditions ? ['conditions'] : []),
       ...(namespace ? [{ namespace }] : []),
     ]),
   )
@@ -29,6 +29,12 @@ export function publishWatches(pool: Pool, watches: readonly HealthWatch[]): voi
   const { [tag]: published, ...others } = pool.self().tags
   const digest = digestOf(watches)
   if (digest !== published) pool.setTags(digest === undefined ? others : { ...others, [tag]: digest })
+}
+
+/** Whether this member has other watches than we have. */
+export function hasOtherWatches(pool: Pick<GossipPool, 'self' | 'member'>, name: string): boolean {
+  const other = pool.member(name)
+  return other !== undefined && other.tags[tag] !== pool.self().tags[tag]
 }
 
 /** Only servers that have watches report a difference. */

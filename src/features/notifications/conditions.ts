@@ -1,4 +1,5 @@
 /** The rows for the conditions that agents report to the leader: one for each code, namespace and peer, however many nodes have it. */
+import { counted } from '../../base/counted.ts'
 import type { Authorizer } from '../../ports/access.ts'
 import type { ConditionGroup } from '../../ports/conditions.ts'
 import { healthOfNode, isCritical, noCheck, noLabels, recordOf } from './evidence.ts'
@@ -9,8 +10,8 @@ import type { Timeline } from '../history/records.ts'
 import { historyTimelines } from '../history/tables.ts'
 import { isSilenced } from './silences/table.ts'
 
-/** The same permissions apply as in the API. `viewer` is undefined if ACLs are disabled. */
-export const seesConditions = (viewer: Authorizer | undefined): boolean =>
+/** As in the API. Without it, a row has only the code, a count and the visible nodes. `viewer` is undefined if ACLs are disabled. */
+export const seesDetails = (viewer: Authorizer | undefined): boolean =>
   viewer?.allows('operator', 'read', '') ?? true
 
 /** `operator:read` includes this, unless a rule for `peering` denies it. */
@@ -22,7 +23,6 @@ export const concernsPeers = ({ nodes }: ConditionGroup): boolean => nodes.some(
 export interface ConditionRow {
   /** Its `instances` is the number of affected nodes, each counted once for every namespace. */
   readonly row: Failure
-  /** With only the visible nodes. */
   readonly group: ConditionGroup
 }
 
@@ -91,25 +91,12 @@ function nodeRows(
   viewer: Authorizer | undefined,
 ): readonly ConditionRow[] {
   return groups.flatMap(byNamespace).flatMap(({ code, severity, namespace, nodes: all }) => {
-    const visible = all.filter(
-      ({ node, isServer }) => isServer || !viewer || viewer.allows('node', 'read', node),
-    )
-    const [first] = visible
-    if (!first || severity !== 'action') return []
-    const nodes = visible.map(({ node }) => node)
-    const mayRead = first.isServer || !viewer || viewer.allows('agent', 'read', first.node)
-    const about =
-      code === 'health-outdated'
-        ? { checkName: code, ...fullestReport(visible) }
-        : {
-            checkName: `${code} on ${nodes.length === 1 ? first.node : `${nodes.length} nodes`}`,
-            output: `${listed(nodes)}: ${mayRead ? first.message : 'details need agent:read'}`,
-            instances: visible.reduce((sum, { namespaceCount = 1 }) => sum + namespaceCount, 0),
-          }
+    if (all.length === 0 || severity !== 'action') return []
+    const about = (seesDetails(viewer) && detailsOf(code, all, viewer)) || outlineOf(code, all, viewer)
     const check = { ...noCheck, checkId: conditionPrefix + code, ...about }
     return [
       {
-        group: { code, severity, nodes: visible },
+        group: { code, severity, nodes: all },
         row: recordOf({
           ...nowhere,
           ...noLabels,
@@ -120,6 +107,44 @@ function nodeRows(
       },
     ]
   })
+}
+
+type Reports = ConditionGroup['nodes']
+type About = Pick<Failure, 'checkName' | 'output'> & { readonly instances: number }
+
+const countOf = (reports: Reports): number =>
+  reports.reduce((sum, { namespaceCount = 1 }) => sum + namespaceCount, 0)
+
+/** Undefined if the token may read none of the nodes. */
+function detailsOf(code: string, reports: Reports, viewer: Authorizer | undefined): About | undefined {
+  const visible = reports.filter(
+    ({ node, isServer }) => isServer || !viewer || viewer.allows('node', 'read', node),
+  )
+  const [first] = visible
+  if (!first) return undefined
+  if (code === 'health-outdated') return { checkName: code, ...fullestReport(visible) }
+  const nodes = visible.map(({ node }) => node)
+  const mayRead = first.isServer || !viewer || viewer.allows('agent', 'read', first.node)
+  return {
+    checkName: `${code} on ${nodes.length === 1 ? first.node : `${nodes.length} nodes`}`,
+    output: `${listed(nodes)}: ${mayRead ? first.message : 'details need agent:read'}`,
+    instances: countOf(visible),
+  }
+}
+
+/** The trouble must page even if the token may read nothing about it. */
+function outlineOf(code: string, reports: Reports, viewer: Authorizer | undefined): About {
+  const remedy = 'details need operator:read and node:read'
+  if (code === 'health-outdated') {
+    const { instances } = fullestReport(reports)
+    return { checkName: code, output: `${counted(instances, 'node')}; ${remedy}`, instances }
+  }
+  const nodes = reports.flatMap(({ node }) => (viewer?.allows('node', 'read', node) ? node : []))
+  return {
+    checkName: `${code} on ${(reports.length === 1 && nodes[0]) || counted(reports.length, 'node')}`,
+    output: nodes.length > 0 ? `${listed(nodes)}: ${remedy}` : remedy,
+    instances: countOf(reports),
+  }
 }
 
 /** Whether silences or maintenance cover all of the group. A server's conditions concern the cluster, even during its maintenance. */

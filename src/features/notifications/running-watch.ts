@@ -6,7 +6,7 @@ import type { ReportedConditions } from '../../ports/conditions.ts'
 import { statesOf, type OtherNamespaces } from '../../ports/namespaces.ts'
 import type { StateReader } from '../../state/index.ts'
 import { Capacity, limits } from './capacity.ts'
-import { concernsPeers, conditionRows, seesConditions, seesPeers } from './conditions.ts'
+import { concernsPeers, conditionRows, seesPeers } from './conditions.ts'
 import { Coverage, isSilencedIn, refreshedIn, type Sight, type Unhealthy } from './coverage.ts'
 import { compileFilter, type WatchFilter } from './filter.ts'
 import { formats, isStateful } from './formats.ts'
@@ -141,8 +141,6 @@ export class RunningWatch {
       warnings.push(
         `its filter names the namespace ${JSON.stringify(name)}, which does not exist; create it, or correct the name`,
       )
-    if (this.watch.hasConditions && !seesConditions(viewer))
-      warnings.push('it sees no conditions; give it a token with operator:read')
     if (this.#conditions?.groups().some(concernsPeers) && !seesPeers(viewer))
       warnings.push('a peering needs action, but it sees none; give it a token with peering:read')
     this.#visibility = { warnings, untilMs: clock.nowMs() + visibilityMs }
@@ -163,7 +161,7 @@ export class RunningWatch {
 
   get #conditions(): ReportedConditions | undefined {
     const { reportedConditions } = this.#parts.registry
-    return this.watch.hasConditions && seesConditions(this.#viewer) ? reportedConditions : undefined
+    return this.watch.hasConditions ? reportedConditions : undefined
   }
 
   *#plan(unhealthy: Unhealthy): Steps<readonly Draft[]> {

@@ -51,7 +51,7 @@ export interface SelectionContext {
   readonly hasFailedLately: boolean
   /** How long the watch has run on this leader. A new leader may not have found its own conditions yet. */
   readonly ranForMs: number
-  /** Undefined unless the watch subscribes to conditions and may read them. */
+  /** Undefined unless the watch subscribes to conditions. */
   readonly conditions: ReportedConditions | undefined
 }
 

@@ -31,6 +31,8 @@ export interface HealthWatch {
   readonly repeatMs: number
   /** Whether the watch also announces agent conditions that need action. */
   readonly hasConditions: boolean
+  /** The file says `conditions = true`, which was the only way to get them in 0.11.0. */
+  readonly asksForConditions: boolean
   readonly format: FormatName
   readonly template: Template | undefined
   /** The size limit for the title and the text together. */
@@ -85,6 +87,7 @@ export function readHealthWatch(json: Block, uiUrl = ''): HealthWatch {
     recoveryForMs: durationOf(json, 'recovery_for') ?? forMs,
     repeatMs: repeatOf(json, format),
     hasConditions: conditionsOf(json),
+    asksForConditions: json['conditions'] === true,
     format,
     template: source === undefined ? undefined : inField('template', () => templateOf(source, format)),
     textBytesMax: lengthOf(json, format),
@@ -116,8 +119,9 @@ function lengthOf(json: Block, format: FormatName): number {
   )
 }
 
+/** A watch for one namespace belongs to a team, which cannot repair the cluster. */
 function conditionsOf(json: Block): boolean {
-  const given = json['conditions'] ?? false
+  const given = json['conditions'] ?? namespaceOf(json) === undefined
   if (typeof given === 'boolean') return given
   throw new Error(`conditions: expected true or false, got ${JSON.stringify(given)}`)
 }

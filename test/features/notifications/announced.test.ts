@@ -153,7 +153,7 @@ function group(code: ConditionGroup['code'], count: number, severity: 'action' |
 }
 
 test('a watch that asks for conditions gets one message for each code that needs action', async () => {
-  const [world, other] = [new World({ conditions: true, ...critical }), new World()]
+  const [world, other] = [new World(critical), new World({ conditions: false })]
   world.conditions = other.conditions = [group('catalog-refuses', 200), group('disk-slow', 1, 'notice')]
   expect([await world.read(100), await other.read(100)]).toEqual([
     [
@@ -250,13 +250,41 @@ test('a receiver that returns is not told that it had failed', async () => {
   expect(await world.after(45)).toEqual(['failure: web-1 critical'])
 })
 
-test('conditions need operator:read, and their details agent:read', async () => {
-  const world = new World({ conditions: true })
-  const readable = new Set(['node', 'service'])
-  const allows = (resource: string): boolean => readable.has(resource)
-  world.authorizerOf = async () => ({ id: '', allows, allowsAllBelow: allows })
-  world.conditions = [group('catalog-refuses', 1)]
-  expect([await world.read(60), world.codes]).toEqual([[], ['notifications-limited']])
-  readable.add('operator')
-  expect(await world.read(60)).toEqual([expect.stringContaining('n0: details need agent:read')])
+test.each([
+  ['node service operator agent', 'catalog-refuses', 1, 'catalog-refuses on c0', /: c0: (?!details)/],
+  ['node service operator', 'catalog-refuses', 1, 'catalog-refuses on c0', /: c0: details need agent:read$/],
+  ['node service', 'catalog-refuses', 1, 'catalog-refuses on c0', /: c0: details need operator:read/],
+  ['node service', 'catalog-refuses', 3, 'catalog-refuses on 3 nodes', /: c0: details need operator:read/],
+  ['node service', 'health-outdated', 1, 'health-outdated', /: 1 node; details need operator:read/],
+  [
+    'service operator',
+    'catalog-refuses',
+    2,
+    'catalog-refuses on 2 nodes',
+    /action: details need operator:read/,
+  ],
+] as const)(
+  'a token that may read %s hears of %s on %i nodes by default',
+  async (rights, code, count, title, text) => {
+    const world = new World()
+    await during(world, up(1), 1)
+    const allows = (resource: string, _: string, name: string): boolean =>
+      name === 'n1' || (rights.includes(resource) && (resource !== 'node' || name === 'c0'))
+    world.authorizerOf = async () => ({ id: '', allows, allowsAllBelow: () => false })
+    const isServer = code === 'health-outdated'
+    const nodes = times(count, (at) => [{ node: `c${at}`, isServer, message: 'secret', affectedCount: 1 }])
+    world.conditions = [{ code, severity: 'action', nodes }]
+    const messages = (await world.read(60)).map((each) => each.split('\n'))
+    expect(messages).toEqual([[`[CRITICAL] dc1: ${title}`, expect.stringMatching(text)]])
+    expect(messages.join().includes('secret')).toBe(rights.includes('agent'))
+  },
+)
+
+test.each([
+  [{}, true],
+  [{ conditions: false }, false],
+  [{ namespace: 'dev' }, false],
+  [{ namespace: 'dev', conditions: true }, true],
+])('the watch %j sends conditions: %s', (fields, expected) => {
+  expect(watchOf(fields).hasConditions).toBe(expected)
 })
