@@ -3,6 +3,7 @@ import type { Call } from '../../api/call.ts'
 import type { RegistryContext } from '../../api/reading/registry-context.ts'
 import { jsonReply } from '../../api/replies.ts'
 import { bindFeatureRoutes, type Handlers } from '../../api/routing/route.ts'
+import { Cancellation } from '../../base/cancellation.ts'
 import { failure } from '../../base/failure.ts'
 import { settingsOf } from '../../config/feature-settings.ts'
 import type { GossipPool } from '../../gossip/index.ts'
@@ -69,6 +70,8 @@ export function openNotifications(server: ServerPorts): Notifications {
   /** Only set while this server is the leader. */
   let repeat: Repeat | undefined
   let notifier: Notifier | undefined
+  /** Starts the alerts that this server sends itself. Undefined once it has, and while it is not running. */
+  let startDirect: (() => Promise<void>) | undefined
   const announced = (): number => registry.state.table(announcedTable).rows().size
   const queued = (): number => registry.state.table(queueTable).rows().size
 
@@ -96,7 +99,19 @@ export function openNotifications(server: ServerPorts): Notifications {
     whileServer(cluster) {
       pool = cluster.pool
       publishWatches(pool, watches)
-      return () => (pool = undefined)
+      const running = new Cancellation()
+      startDirect = async () => {
+        if (watches.length === 0) return
+        startDirect = undefined
+        const { DirectAlerts } = await import('./direct-alerts.ts')
+        const parts = { ...partsOf(server), registry, pool: cluster.pool, watches: () => watches }
+        if (!running.cancelled) running.onCancel(new DirectAlerts(parts).start())
+      }
+      void startDirect()
+      return () => {
+        running.cancel()
+        pool = startDirect = undefined
+      }
     },
     whileLeader(ofLeader) {
       repeat = ofLeader
@@ -112,6 +127,7 @@ export function openNotifications(server: ServerPorts): Notifications {
     reconfigure(config) {
       watches = settingsOf(config, notificationSettings).watches
       if (pool) publishWatches(pool, watches)
+      void startDirect?.()
       if (notifier) notifier.configure(watches)
       else void startIfNeeded()
     },
