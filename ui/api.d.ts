@@ -208,10 +208,12 @@ export interface Endpoints {
       service: string
     }
     query: {
-      /** Only instances whose checks all pass, and protected ones. */
+      /** Only instances whose checks all pass, and protected ones. It omits those that an override has set to weight 0. */
       passing?: boolean
       /** The worst status that the checks of protected instances show. */
       'protect-status'?: 'critical' | 'warning' | 'passing'
+      /** Adds a critical check to the instances that `passing` would omit for their weight. */
+      'zero-weight'?: 'critical'
       /** Only instances with all of these tags. */
       tag?: string[]
       /** Only nodes with all of this metadata, each as `key:value`. */
@@ -245,10 +247,12 @@ export interface Endpoints {
       service: string
     }
     query: {
-      /** Only instances whose checks all pass, and protected ones. */
+      /** Only instances whose checks all pass, and protected ones. It omits those that an override has set to weight 0. */
       passing?: boolean
       /** The worst status that the checks of protected instances show. */
       'protect-status'?: 'critical' | 'warning' | 'passing'
+      /** Adds a critical check to the instances that `passing` would omit for their weight. */
+      'zero-weight'?: 'critical'
       /** Only instances with all of these tags. */
       tag?: string[]
       /** Only nodes with all of this metadata, each as `key:value`. */
@@ -279,10 +283,12 @@ export interface Endpoints {
       service: string
     }
     query: {
-      /** Only instances whose checks all pass, and protected ones. */
+      /** Only instances whose checks all pass, and protected ones. It omits those that an override has set to weight 0. */
       passing?: boolean
       /** The worst status that the checks of protected instances show. */
       'protect-status'?: 'critical' | 'warning' | 'passing'
+      /** Adds a critical check to the instances that `passing` would omit for their weight. */
+      'zero-weight'?: 'critical'
       /** Only instances with all of these tags. */
       tag?: string[]
       /** Only nodes with all of this metadata, each as `key:value`. */
@@ -1201,7 +1207,7 @@ export interface Endpoints {
       service: string
     }
     query: {
-      /** Only instances whose checks all pass, and protected ones. */
+      /** Only instances whose checks all pass, and protected ones. It omits those that an override has set to weight 0. */
       passing?: boolean
       /** The worst status that the checks of protected instances show. */
       'protect-status'?: 'critical' | 'warning' | 'passing'
@@ -4194,6 +4200,8 @@ export interface Instance {
   Checks: Check[]
   /** It is failing, but protection keeps it in use. */
   Protected?: boolean
+  /** An override has changed `Service.Weights`. */
+  WeightsOverridden?: boolean
 }
 
 /** An instance to write to the catalog. */

@@ -78,7 +78,7 @@ export class Client {
     return Registration.create(this.#within(service), service)
   }
 
-  /** The healthy instances of a service. */
+  /** The healthy instances of a service, without those that an override has set to weight 0 beside others. */
   findService(name: string, options: FindOptions = {}): Promise<readonly Instance[]> {
     return findService(this, name, options)
   }

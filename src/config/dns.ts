@@ -136,12 +136,6 @@ export const dnsSettings = {
     reloads: true,
     debug: 'DNSOnlyPassing',
   }),
-  weighted: setting('dns_config.weighted', {
-    kind: 'boolean',
-    help: 'Order addresses by the weights of their instances, and leave out instances with weight 0 while others exist',
-    reloads: true,
-    debug: 'DNSWeighted',
-  }),
   aRecordLimit: setting('dns_config.a_record_limit', {
     kind: 'number',
     default: 0,

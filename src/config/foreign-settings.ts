@@ -97,13 +97,14 @@ export const foreignSettings: ReadonlyMap<string, ForeignSetting> = new Map([
 const noAtlas = 'remove it: Atlas no longer exists'
 const inRetryJoin = (provider: string): string => `use retry_join = ["provider=${provider} …"]`
 
-/** Remedies for settings that Consul no longer has. */
+/** Remedies for settings that Consul or Proconsul no longer has. */
 export const replacedSettings: Readonly<Record<string, string>> = {
   'addresses.rpc': 'remove it; commands use the HTTP API',
   'ports.rpc': 'remove it; commands use the HTTP API',
   atlas_infrastructure: noAtlas,
   atlas_join: noAtlas,
   atlas_token: noAtlas,
+  'dns_config.weighted': 'remove it; DNS always follows weights',
   dogstatsd_addr: 'use telemetry.dogstatsd_addr',
   dogstatsd_tags: 'use telemetry.dogstatsd_tags',
   retry_join_azure: inRetryJoin('azure'),

@@ -1,6 +1,7 @@
 /** An instance of a service with its node, as JSON. */
 import { withNamespace } from './namespace.ts'
 import { maskedOutput } from '../base/rules/protected-status.ts'
+import type { ShownWeights } from '../base/rules/traffic.ts'
 import type { CheckRecord, CheckStatus, ServiceInstance } from '../state/records.ts'
 import { checkJson } from './check.ts'
 import { nodeJson, outerNodeJson } from './node.ts'
@@ -18,12 +19,21 @@ export function instanceJson(
     Node: withPeer(nodeJson(node, datacenter), peer),
     Service: withPeer(withNamespace(nodeServiceJson(service), namespace), peer),
     Checks: checks.map((check) => withPeer(withNamespace(checkJson(check), namespace), peer)),
+    ...(service.weights.isOverridden && { WeightsOverridden: true }),
   }
   if (protectedAs === undefined) return json
   const shown = checks.map((check) =>
     withNamespace(checkJson(atWorst(status ?? protectedAs, check)), namespace),
   )
   return { ...json, Checks: shown, Protected: true }
+}
+
+/** The weights of a row of `/v1/health/service/:name`, with the mark of an override. */
+export function markedWeights(
+  weights: ShownWeights,
+  row: { readonly WeightsOverridden?: unknown },
+): ShownWeights {
+  return row.WeightsOverridden === true ? { ...weights, isOverridden: true } : weights
 }
 
 /** Many clients drop instances by the status of their checks, even from a response to `?passing`. */

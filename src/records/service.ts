@@ -1,4 +1,5 @@
 /** An instance of a service in the catalog. */
+import type { ShownWeights } from '../base/rules/traffic.ts'
 import { parseExact } from '../base/syntax/exact-json.ts'
 import { asSent } from './as-sent.ts'
 import { membersOf, small } from './decode.ts'
@@ -72,7 +73,9 @@ export const serviceFields = {
 
 export type ServiceAddress = TypeOf<typeof serviceAddress>
 export type NamedPort = TypeOf<typeof namedPort>
-export interface ServiceData extends ObjectOf<typeof serviceFields> {}
+export interface ServiceData extends ObjectOf<typeof serviceFields> {
+  readonly weights: ShownWeights
+}
 export interface ServiceRecord extends ServiceData, Stamped {
   readonly node: string
 }

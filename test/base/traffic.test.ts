@@ -3,8 +3,9 @@ import { describe, expect, test } from 'vitest'
 import { Choice } from '../../sdk/src/discovery/choice.ts'
 import { instanceOf, isUsable } from '../../sdk/src/discovery/instance.ts'
 import type { HealthEntry } from '../../sdk/src/records/catalog.ts'
+import { listedIn } from '../../src/base/rules/traffic.ts'
 import { instanceJson } from '../../src/consul-json/instance.ts'
-import { evaluatorOf, listedOf } from '../../src/dns/answer/candidates.ts'
+import { evaluatorOf } from '../../src/dns/answer/candidates.ts'
 import { addressWeights } from '../../src/dns/answer/service-rows.ts'
 import { readInstances } from '../../src/dns/directory/remote-records.ts'
 import { sharesOf as explained } from '../../src/features/mesh/explain/health.ts'
@@ -50,9 +51,10 @@ const readers: Readonly<
   Record<string, (rows: readonly HealthEntry[], onlyPassing: boolean) => readonly number[]>
 > = {
   DNS(rows, onlyPassing) {
-    const config = { ...usualConfig, weighted: true, onlyPassing }
+    const config = { ...usualConfig, onlyPassing }
     const [all, judge] = [readInstances(rows), evaluatorOf(config, () => true)]
-    const weights = addressWeights(all.filter(listedOf(all, judge, config)), 1, judge)
+    const listed = all.filter(listedIn(all, judge))
+    const weights = addressWeights(listed, 1, judge) ?? new Map(listed.map(({ node }) => [node.address, 1]))
     return rows.map(({ Node }) => weights.get(Node.Address) ?? 0)
   },
   'the mesh': (rows, onlyPassing) =>

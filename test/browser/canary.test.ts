@@ -12,7 +12,6 @@ const net = await claimNet()
 const token = '11111111-1111-4111-8111-111111111111'
 const agent = new AgentProcess(`${net}.1`, 'solo', [
   '-dev',
-  '-hcl=dns_config { weighted = true }',
   `-hcl=acl { enabled = true, tokens { initial_management = "${token}", default = "${token}" } }`,
 ])
 const dns = new DnsClient(agent.host)

@@ -125,7 +125,6 @@ describe('defaults', () => {
           serviceTtl: {},
           soa: { refresh: 3600, retry: 600, expire: 86_400, minTtl: 0 },
           onlyPassing: false,
-          weighted: false,
           aRecordLimit: 0,
           udpAnswerLimit: 3,
           enableTruncate: false,

@@ -23,7 +23,6 @@ export const usualConfig: DnsConfig = {
   serviceTtl: {},
   soa: { refresh: 1, retry: 2, expire: 3, minTtl: 4 },
   onlyPassing: false,
-  weighted: false,
   aRecordLimit: 0,
   udpAnswerLimit: 3,
   enableTruncate: false,

@@ -1,15 +1,15 @@
-/** `dns_config.weighted`. The world's random numbers have a seed. */
+/** How weights order addresses. The world's random numbers have a seed. */
 import { expect, test } from 'vitest'
 import type { DnsConfig } from '../../src/config/dns.ts'
 import { ask } from '../support/api-world.ts'
 import { decodeReply, encodeQuestion, type Question } from '../support/dns-client.ts'
-import { addressesIn, dnsWorld, usualConfig, type DnsWorld } from './dns-world.ts'
+import { addressesIn, dnsWorld, type DnsWorld } from './dns-world.ts'
 
 const web = { name: 'web.service.consul', type: 'A' } as const
 type Row = readonly [address: string, passing: number, status?: string, warning?: number]
 
 async function worldWith(rows: readonly Row[], config: Partial<DnsConfig> = {}): Promise<DnsWorld> {
-  const world = dnsWorld({ weighted: true, ...config })
+  const world = dnsWorld(config)
   for (const [at, [Address, Passing, Status = 'passing', Warning = 1]] of rows.entries()) {
     await world.register({
       Node: `node-${at}`,
@@ -90,14 +90,28 @@ test('IPv6 addresses and host names follow the weights too', async () => {
   expectShares(named, web, { 'a.example.com.': 90, 'b.example.com.': 10 })
 })
 
-const drained: Row = ['10.0.0.1', 1, 'warning', 0]
+test('instances that registered the weight 0 stay in the answer, after all others', async () => {
+  const world = await worldWith([
+    ['10.0.0.1', 1, 'warning', 0],
+    ['10.0.0.2', 1],
+    ['10.0.0.3', 1, 'warning', 0],
+  ])
+  expectShares(world, web, { '10.0.0.2': 100 })
+  expectShares(world, web, { '10.0.0.1': 50, '10.0.0.3': 50 }, 1)
+})
 
-test('an instance with weight 0 is left out while others exist', async () => {
-  const world = await worldWith([drained, ['10.0.0.2', 1]])
-  expect(addressesIn(world.ask(web))).toEqual(['10.0.0.2'])
-  expect(addressesIn(world.ask({ ...web, type: 'SRV' }))).toEqual(['1 1 80 node-1.node.dc1.consul.'])
-  world.registry.apply({ type: 'deregister', node: 'node-1', serviceId: '', checkId: '' })
-  expect(addressesIn(world.ask(web))).toEqual(['10.0.0.1'])
+test.each([
+  ['registered weights stay as they are', [], [70, 25, 5]],
+  ['overridden weights survive the division by 256 in HAProxy', [95, 5], [24_320, 1_280, 1_280]],
+  ['large ones keep their proportions', [30_000, 1_000], [60_000, 2_000, 10]],
+])('in SRV records, %s', async (_case, overrides, shown) => {
+  const world = await worldWith(three)
+  for (const [at, Passing] of overrides.entries())
+    await ask(world.api, 'PUT /v1/catalog/override', {
+      body: { Node: `node-${at}`, ServiceID: 'web', Weights: { Passing } },
+    })
+  const records = addressesIn(world.ask({ ...web, type: 'SRV' }))
+  expect(records).toEqual(shown.map((weight, at) => `1 ${weight} 80 node-${at}.node.dc1.consul.`).toSorted())
 })
 
 test('names of features follow the weights, unless their order matters', async () => {
@@ -106,7 +120,7 @@ test('names of features follow the weights, unless their order matters', async (
     await ask(world.api, 'POST /v1/query', { body: { Name, Service: { Service: 'web', Near } } })
     const question = { ...web, name: `${Name}.query.consul`, tcp: true }
     const reply = decodeReply(await world.responder.answerLater(encodeQuestion(question), true))
-    expect(addressesIn(reply)).toEqual(Object.keys(byWeight))
+    expect(addressesIn(reply)).toEqual([...Object.keys(byWeight), '10.0.0.4'])
     return question
   }
   expectShares(world, await query('any', ''), byWeight)
@@ -126,11 +140,4 @@ test.each([
   const question = { ...web, name: 'q.query.consul' }
   await world.responder.answerLater(encodeQuestion(question), false)
   expectShares(world, question, shares)
-})
-
-test('weights have no effect until a reload enables them', async () => {
-  const world = await worldWith([drained, ['10.0.0.2', 99]], { weighted: false })
-  expectShares(world, web, { '10.0.0.1': 50, '10.0.0.2': 50 })
-  world.responder.reconfigure({ ...usualConfig, weighted: true })
-  expectShares(world, web, { '10.0.0.2': 100 })
 })

@@ -10,7 +10,7 @@ import { lastRelease, oldRelease } from '../support/old-release.ts'
 import { TestCluster } from '../support/test-cluster.ts'
 
 const cluster = new TestCluster(await claimNet(), ['-hcl=telemetry { prometheus_retention_time = "1h" }'])
-const fresh = cluster.client(11, 'fresh', ['-hcl=dns_config { weighted = true }'])
+const fresh = cluster.client(11, 'fresh')
 const old = cluster.client(12, 'old')
 const hosts = [fresh, old]
 const client = new Client({ address: `${fresh.host}:8500` })

@@ -116,6 +116,24 @@ describe.runIf(isCurrent)('what a Consul peer stores', { timeout: 240_000 }, () 
     await becomes(() => weights(consul, '?peer=weights'), { Passing: 1, Warning: 1 })
   })
 
+  test('an instance that an override sets to weight 0 is not passing there, until it is the last', async () => {
+    for (const Node of ['stable', 'trial'])
+      await ask(ours, 'PUT /v1/catalog/register', {
+        Node,
+        Address: '192.0.2.9',
+        Service: { Service: 'shop' },
+      })
+    await ask(ours, 'PUT /v1/catalog/override', { Node: 'trial', ServiceID: 'shop', Weights: { Passing: 0 } })
+    await peer('rollback', ours, ['shop'])
+    const passing = async () =>
+      (await ask(consul, 'GET /v1/health/service/shop?passing&peer=rollback')).map(
+        ({ Node }: { Node: { Node: string } }) => Node.Node,
+      )
+    await becomes(passing, ['stable'])
+    await ask(ours, 'PUT /v1/catalog/deregister', { Node: 'stable' })
+    await becomes(passing, ['trial'])
+  })
+
   test.each(['we-dial', 'we-accept'])('a deletion reaches it during a large import: %s', async (name) => {
     await ask(ours, 'PUT /v1/catalog/register', { Node: 'large', Address: '192.0.2.10' })
     const services = Array.from({ length: 60 }, (_, at) => `large-${at}`)

@@ -1,7 +1,5 @@
 /** Programs of Debian that find services by DNS, as their users set them up. Port 53 needs root. */
-import { readFileSync } from 'node:fs'
 import { createServer, type Server } from 'node:http'
-import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { ApiClient } from '../../src/api/client/client.ts'
 import { DnsClient, type Question } from '../support/dns-client.ts'
@@ -122,7 +120,7 @@ stub-zone:
   expect([absent.code, absent.authority.map(({ type }) => type)]).toEqual([3, ['SOA']])
 })
 
-test('HAProxy fills a server template from SRV records, and follows changes and the weights of the guide', async () => {
+test('HAProxy fills a server template from SRV records, and follows changes and overridden weights', async () => {
   const api = new ApiClient({ address: `http://${host}:8500` })
   const change = async (path: string, body: object): Promise<void> => {
     const reply = await api.request('PUT', `/v1/catalog/${path}`, { body: JSON.stringify(body) })
@@ -169,12 +167,7 @@ backend pages
   await addPage('page-3', `${net}.13`)
   await eventually('page-3 instead of page-1', async () => (await served()) === 'page-2 page-3')
 
-  const guide = readFileSync(join(import.meta.dirname, '../../docs/dns.md'), 'utf8')
-  for (const [Node, tag] of [
-    ['page-2', 'v1'],
-    ['page-3', 'v2'],
-  ]) {
-    const Passing = Number(new RegExp(`-with-tag=${tag} -weight=(\\d+)`).exec(guide)?.[1])
+  for (const [Node, Passing] of Object.entries({ 'page-2': 95, 'page-3': 5 })) {
     const body = JSON.stringify({ Node, ServiceID: 'pages', Weights: { Passing } })
     expect((await api.request('PUT', '/v1/catalog/override', { body })).status).toBe(200)
   }

@@ -125,6 +125,7 @@ export const instance = model('Instance', 'An instance with its node and its hea
   Service: about(service, 'The instance, with its overrides applied.'),
   Checks: list(check, 'Its own checks, and those of its node.'),
   'Protected?': flag('It is failing, but [protection](../protection.md) keeps it in use.'),
+  'WeightsOverridden?': flag('An [override](../draining.md) has changed `Service.Weights`.'),
 })
 
 export const serviceInput = model('ServiceInput', 'An instance to write to the catalog.', {
@@ -165,10 +166,18 @@ export const sharedNamesInList =
 export const local = { 'local?': present('Shows the catalog alone, as if no name were shared.') }
 export const registered = { 'registered?': present('Shows what was registered, without overrides.') }
 export const healthy = {
-  'passing?': flag('Only instances whose checks all pass, and protected ones.'),
+  'passing?': flag(
+    'Only instances whose checks all pass, and protected ones. It omits those that an override has [set to weight 0](../draining.md#who-gets-traffic).',
+  ),
   'protect-status?': choice(
     statuses,
     'The worst status that the checks of [protected](../protection.md) instances show.',
+  ),
+}
+export const zeroWeight = {
+  'zero-weight?': choice(
+    ['critical'],
+    'Adds a critical check to the instances that `passing` would omit for their weight.',
   ),
 }
 /** Why a write removes an instance. */

@@ -3,6 +3,7 @@ import { choice, list } from '../schema.ts'
 import {
   check,
   healthy,
+  zeroWeight,
   instance,
   local,
   merged,
@@ -23,7 +24,7 @@ import {
 const reading = { needs: seesInstances, read: 'blocking' } as const
 const instances = {
   ...reading,
-  parameters: { ...ofService, ...healthy, ...tag, ...nodeMeta, ...near, ...filter, ...merged },
+  parameters: { ...ofService, ...healthy, ...zeroWeight, ...tag, ...nodeMeta, ...near, ...filter, ...merged },
   returns: list(instance, 'Empty for an unknown service.'),
   headers: { 'X-Proconsul-Protected': 'Set while protection keeps failing instances in use.' },
 }

@@ -98,7 +98,9 @@ export class ServicePool {
     }
     while (!signal.aborted) {
       try {
-        for await (const instances of client.watchService(this.name, { unref: true, ...options, signal })) {
+        // The choice applies the weights itself, after `select`, and falls back to weight 0 if all others refuse.
+        const wanted = { unref: true, ...options, zeroWeight: true, signal }
+        for await (const instances of client.watchService(this.name, wanted)) {
           this.#choice.update(select ? instances.filter(select) : instances, await client.zone())
           this.#exists = instances.length > 0
           settle()

@@ -4,10 +4,13 @@ import type { Reply } from '../api/read.ts'
 import type { HealthEntry } from '../records/catalog.ts'
 import { ApiError } from '../transport/errors.ts'
 import { atPort, instanceOf, isUsable, type Instance } from './instance.ts'
+import { withoutWithdrawn, type Found } from './traffic.ts'
 
 export interface FindOptions extends Omit<HealthOptions, 'index' | 'waitMs'> {
-  /** Include instances that are critical or in maintenance. */
+  /** Include all instances, also those that are critical or in maintenance. */
   readonly critical?: boolean | undefined
+  /** Include instances whose weight an override has set to 0, although others can take their requests. */
+  readonly zeroWeight?: boolean | undefined
   /** The name of a port to use instead of the default one. Instances without it are left out. */
   readonly port?: string | undefined
 }
@@ -15,14 +18,17 @@ export interface FindOptions extends Omit<HealthOptions, 'index' | 'waitMs'> {
 function usable(
   name: string,
   { data, isFiltered }: Reply<readonly HealthEntry[]>,
-  { critical = false, port }: FindOptions,
+  { critical = false, zeroWeight = false, port }: FindOptions,
 ): readonly Instance[] {
   if (isFiltered && data.length === 0) {
     const reason = `the token cannot see any instance of service ${name}; it needs service:read, and node:read for their nodes`
     throw new ApiError(`Permission denied: ${reason}`, { status: 403, code: 'access.denied' })
   }
-  const instances = data.map(instanceOf).filter((instance) => critical || isUsable(instance))
-  return port === undefined ? instances : instances.flatMap((each) => atPort(each, port) ?? [])
+  const found = data.flatMap((entry): Found | [] => {
+    const instance = port === undefined ? instanceOf(entry) : atPort(instanceOf(entry), port)
+    return instance && (critical || isUsable(instance)) ? { instance, entry } : []
+  })
+  return (critical || zeroWeight ? found : withoutWithdrawn(found)).map(({ instance }) => instance)
 }
 
 export async function findService(

@@ -140,6 +140,8 @@ export interface HealthEntry {
   readonly Checks: readonly Check[]
   /** The instance stays in use although it is failing, because most of its service failed simultaneously. */
   readonly Protected?: true
+  /** An override has changed `Service.Weights`. */
+  readonly WeightsOverridden?: true
 }
 
 /** An instance of a service with its node, in the catalog. */

@@ -31,6 +31,8 @@ export function instancesWanted(query: QueryString): Narrowing<ServiceInstance> 
 export interface HealthNarrowing extends Narrowing<ServiceInstance> {
   /** The worst status that protected instances show; undefined if their metadata decides. */
   readonly protectedAs?: CheckStatus
+  /** Then `leftOutOf` applies to the instances that match. */
+  readonly isPassingOnly?: true
 }
 
 const allPass = ({ checks }: ServiceInstance): boolean => checks.every(({ status }) => status === 'passing')
@@ -46,6 +48,7 @@ export function healthyInstancesWanted(query: QueryString): HealthNarrowing {
     form: `passing${asked ?? ''}${wanted.form}`,
     keep: (found) => (allPass(found) || isProtected(found)) && wanted.keep(found),
     protectedAs: asked ?? 'passing',
+    isPassingOnly: true,
   }
 }
 

@@ -1,4 +1,5 @@
 import { noteInstances, noteName } from '../../access/read-scopes.ts'
+import { filterInSteps } from '../../base/steps.ts'
 import type { ApiReply } from '../../ports/request.ts'
 import type { Query } from '../../state/reader.ts'
 import type { CheckRecord, ListedCheck, ServiceInstance } from '../../state/records.ts'
@@ -6,7 +7,7 @@ import type { Call } from '../call.ts'
 import { checkFields, instanceFields } from '../filter/fields.ts'
 import { filterOf } from '../filter/filter.ts'
 import { parseStatus } from '../../consul-json/check.ts'
-import { encodeCached } from '../../consul-json/encode.ts'
+import { encodeCached, encodeRows, type Encoded } from '../../consul-json/encode.ts'
 import { instanceJson } from '../../consul-json/instance.ts'
 import { withPeer } from '../../consul-json/peer.ts'
 import {
@@ -20,6 +21,12 @@ import { localNodeOf } from '../reading/peers.ts'
 import { protectionHeaders } from '../reading/protected-instances.ts'
 import { read, type ReadContext, type RegistryContext } from '../reading/registry-context.ts'
 import { visibleChecks, visibleInstances, type Visibility } from '../reading/visibility.ts'
+import {
+  failingWithdrawn,
+  hasWithdrawn,
+  leftOutOf,
+  wantsWithdrawnFailing,
+} from '../reading/withdrawn-instances.ts'
 import { nameOf } from './catalog.ts'
 
 export function readService(context: RegistryContext, call: Call): Promise<ApiReply> {
@@ -36,21 +43,30 @@ export function readInstances(
   noteInstances(call.rights.authorizer, call.rest || undefined)
   const { datacenter } = context.registry
   const { namespace } = call.request
-  const { form, keep, protectedAs } = healthyInstancesWanted(call.query)
+  const { form, keep, protectedAs, isPassingOnly } = healthyInstancesWanted(call.query)
+  const failsWithdrawn = wantsWithdrawnFailing(call.query) && !isPassingOnly
   const filter = filterOf(call.query, instanceFields)
+  const jsonOf = (found: ServiceInstance): object => instanceJson(found, datacenter, protectedAs, namespace)
+  /** Whether an instance with weight 0 is listed depends on the others that match. */
+  const encodeByWeight = async (instances: readonly ServiceInstance[]): Promise<Encoded> => {
+    const isMatch = (found: ServiceInstance): boolean =>
+      keep(found) && (filter.form === '' || filter.keep(jsonOf(found)))
+    const matches = await filterInSteps(instances, isMatch)
+    const isLeftOut = leftOutOf(matches)
+    const rows = failsWithdrawn ? failingWithdrawn(matches) : matches.filter((each) => !isLeftOut(each))
+    return encodeRows(rows, (found) => JSON.stringify(jsonOf(found)))
+  }
   return read(context, call, {
     cacheable: true,
     query,
-    form: form + filter.form,
+    form: (failsWithdrawn ? 'zero-weight ' : '') + form + filter.form,
     visible,
     headers: protectionHeaders,
     nodeOf: localNodeOf,
     encode: (instances) =>
-      encodeCached(
-        instances,
-        (found) => (keep(found) ? instanceJson(found, datacenter, protectedAs, namespace) : undefined),
-        filter,
-      ),
+      (isPassingOnly || failsWithdrawn) && hasWithdrawn(instances)
+        ? encodeByWeight(instances)
+        : encodeCached(instances, (found) => (keep(found) ? jsonOf(found) : undefined), filter),
   })
 }
 

@@ -12,6 +12,7 @@ import { follow } from '../reading/following.ts'
 import { kvText } from '../../consul-json/kv.ts'
 import { instanceJson } from '../../consul-json/instance.ts'
 import { healthyInstancesWanted } from '../reading/narrowing.ts'
+import { PassingChanges } from '../reading/passing-changes.ts'
 import { requireArrival } from '../reading/peers.ts'
 import type { RegistryContext } from '../reading/registry-context.ts'
 import { seesNode, seesNodes, seesService, visibleInstances } from '../reading/visibility.ts'
@@ -93,23 +94,35 @@ export async function watchInstances(context: RegistryContext, call: Call): Prom
   const wanted = healthyInstancesWanted(call.query)
   const filter = filterOf(call.query, instanceFields)
   /** Undefined if the caller's filter does not match the instance. */
-  const put = (instance: ServiceInstance): StreamEvent | undefined => {
+  const jsonOf = (instance: ServiceInstance): object | undefined => {
     const json = wanted.keep(instance)
       ? instanceJson(instance, datacenter, wanted.protectedAs, namespace)
       : undefined
-    return json && filter.keep(json) ? { name: 'put', data: JSON.stringify(json) } : undefined
+    return json && filter.keep(json) ? json : undefined
   }
+  const isShown = (instance: ServiceInstance, viewer: Authorizer | undefined): boolean =>
+    !viewer || visibleInstances.isShown(instance, viewer)
   const query = state.discovered(service)
-  const changes = state.instanceChanges(service)
+  const all = state.instanceChanges(service)
+  const passing =
+    wanted.isPassingOnly &&
+    new PassingChanges(all, (instances) => {
+      filter.renew()
+      return instances.filter((each) => isShown(each, call.rights.authorizer) && jsonOf(each))
+    })
+  const changes = passing ?? all
+  const put = (instance: ServiceInstance): StreamEvent | undefined => {
+    const json = passing?.leavesOut(instance) ? undefined : jsonOf(instance)
+    return json && { name: 'put', data: JSON.stringify(json) }
+  }
   await runSteps(query.prepare?.() ?? [])
   return follow<InstanceChange>(context, call, {
     changes,
     requireKnown: () => void requireArrival(query),
     present(viewer) {
+      const instances = changes.present()
       filter.renew()
-      return eventsOf(changes.present(), (instance) =>
-        !viewer || visibleInstances.isShown(instance, viewer) ? put(instance) : undefined,
-      )
+      return eventsOf(instances, (instance) => (isShown(instance, viewer) ? put(instance) : undefined))
     },
     event: ({ after, node, id, service: name }, viewer) => {
       filter.renew()

@@ -11,6 +11,9 @@ export function maintenanceCheckId(serviceId: string | undefined): string {
   return serviceId === undefined ? nodeMaintenanceId : serviceMaintenancePrefix + serviceId
 }
 
+/** The check by which Consul learns that an override has set an instance's weight to 0. It is never stored. */
+export const weightCheckId = (serviceId: string): string => `_service_weight:${serviceId}`
+
 export function maintenanceCheckName(serviceId: string | undefined): string {
   return serviceId === undefined ? 'Node Maintenance Mode' : 'Service Maintenance Mode'
 }

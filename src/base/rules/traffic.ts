@@ -2,11 +2,18 @@
 
 type Status = 'passing' | 'warning' | 'critical'
 
+export interface ShownWeights {
+  readonly passing: number
+  readonly warning: number
+  /** An override has changed them. */
+  readonly isOverridden?: true
+}
+
 export interface Health {
   /** The worst real status of its checks. Maintenance is critical, and ends protection. */
   readonly status: Status
   readonly isProtected: boolean
-  readonly weights: { readonly passing: number; readonly warning: number }
+  readonly weights: ShownWeights
 }
 
 export interface Candidate {
@@ -14,7 +21,15 @@ export interface Candidate {
   readonly standing: 'healthy' | 'kept' | 'out'
   /** The instance's own weight, which may be 0. */
   readonly weight: number
+  /** An override has set that weight to 0. A registered 0 keeps the instance in answers, as in Consul. */
+  readonly isWithdrawn: boolean
 }
+
+/** No registration has two zeros, so they reveal an override in the rows of a peer, or of an older server. */
+export const mayBeWithdrawn = ({ passing, warning, isOverridden }: ShownWeights): boolean =>
+  isOverridden ? passing === 0 || warning === 0 : passing === 0 && warning === 0
+
+export const noCandidate: Candidate = { standing: 'out', weight: 0, isWithdrawn: false }
 
 /** An unknown status is critical. */
 export function worstStatus(checks: readonly { readonly status: string }[]): Status {
@@ -29,14 +44,15 @@ export function worstStatus(checks: readonly { readonly status: string }[]): Sta
 export function candidateOf({ status, isProtected, weights }: Health, onlyPassing: boolean): Candidate {
   const isHealthy = status === 'passing' || (status === 'warning' && !onlyPassing)
   const standing = isHealthy ? 'healthy' : isProtected ? 'kept' : 'out'
-  if (status === 'passing' || isProtected) return { standing, weight: weights.passing }
-  return { standing, weight: status === 'warning' ? weights.warning : 0 }
+  const own = status === 'warning' && !isProtected ? weights.warning : weights.passing
+  const weight = status === 'critical' && !isProtected ? 0 : own
+  return { standing, weight, isWithdrawn: own === 0 && mayBeWithdrawn(weights) }
 }
 
 /** For prepared query results, which include a critical instance only if the query ignores the failing check. */
 export function chosenCandidateOf(health: Health): Candidate {
-  const { standing, weight } = candidateOf(health, false)
-  return { standing: standing === 'out' ? 'healthy' : standing, weight }
+  const candidate = candidateOf(health, false)
+  return candidate.standing === 'out' ? { ...candidate, standing: 'healthy' } : candidate
 }
 
 /** False if all eligible instances get equal shares. For long lists, it usually inspects only the first few. */
@@ -62,6 +78,21 @@ export function trafficWeights<T>(
     const { standing, weight } = evaluate(instance)
     if (standing === 'out') return 0
     return isByWeight ? weight : 1
+  }
+}
+
+/**
+ * Returns whether an answer lists an instance. `target` is what the question selects, after tags, filters and ACLs.
+ * A withdrawn instance stays if nothing else there can take its traffic, so weights alone never empty an answer.
+ */
+export function listedIn<T>(
+  target: readonly T[],
+  evaluate: (instance: T) => Candidate,
+): (instance: T) => boolean {
+  let hasOthers: boolean | undefined
+  return (instance) => {
+    const { standing, isWithdrawn } = evaluate(instance)
+    return standing !== 'out' && !(isWithdrawn && (hasOthers ??= followsWeights(target, evaluate)))
   }
 }
 

@@ -82,8 +82,9 @@ export const catalogMethods: Methods = {
       ...tagsOf(args),
       ...mergeOf(args),
       passing: numberOf(args['HealthFilterType']) === healthFilters.passing,
-      // Agents filter by status themselves, and know nothing of protection.
+      // Agents filter by status themselves, and know nothing of protection or of weight 0.
       'protect-status': 'passing',
+      'zero-weight': 'critical',
     }),
   ),
   'Health.ServiceChecks': read('/v1/health/checks/{ServiceName}', checksResult),

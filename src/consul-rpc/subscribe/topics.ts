@@ -87,8 +87,8 @@ function checkMessage(json: Json): Json {
 
 const instancesAt = (base: string): Topic => ({
   path: (name) => `${base}${encodeURIComponent(name)}`,
-  // Agents filter by status themselves, and know nothing of protection.
-  options: '&protect-status=passing',
+  // Agents filter by status themselves, and know nothing of protection or of weight 0.
+  options: '&protect-status=passing&zero-weight=critical',
   rows: objectsIn,
   keyOf(row) {
     const { Node: node, Service: service } = parseInstance(row)

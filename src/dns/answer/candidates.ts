@@ -2,7 +2,7 @@
 import {
   candidateOf,
   chosenCandidateOf,
-  trafficWeights,
+  noCandidate,
   worstStatus,
   type Candidate,
   type Health,
@@ -11,8 +11,6 @@ import type { DnsConfig } from '../../config/dns.ts'
 import type { Instance } from '../directory/directory.ts'
 
 export type ToCandidate = (instance: Instance) => Candidate
-
-const out: Candidate = { standing: 'out', weight: 0 }
 
 function healthOf({ checks, protectedAs, service }: Instance): Health {
   return { status: worstStatus(checks), isProtected: protectedAs !== undefined, weights: service.weights }
@@ -27,19 +25,8 @@ export function evaluatorOf(
   { onlyPassing }: DnsConfig,
   isSelected: (instance: Instance) => boolean,
 ): ToCandidate {
-  return (instance) => (isSelected(instance) ? candidateOf(healthOf(instance), onlyPassing) : out)
+  return (instance) => (isSelected(instance) ? candidateOf(healthOf(instance), onlyPassing) : noCandidate)
 }
 
 /** The evaluator for instances that a feature has already selected. */
 export const evaluateChosen: ToCandidate = (instance) => chosenCandidateOf(healthOf(instance))
-
-/** Returns whether an instance belongs in the answer. */
-export function listedOf(
-  instances: readonly Instance[],
-  evaluate: ToCandidate,
-  { weighted }: DnsConfig,
-): (instance: Instance) => boolean {
-  if (!weighted) return (instance) => evaluate(instance).standing !== 'out'
-  const weightOf = trafficWeights(instances, evaluate)
-  return (instance) => weightOf(instance) > 0
-}

@@ -1,5 +1,6 @@
 /** Finds the records for a name, and prepares the answer. */
 import { isOfAgent } from '../../base/rules/agent-node.ts'
+import { listedIn } from '../../base/rules/traffic.ts'
 import { isRefused, serversName } from './guard.ts'
 import { choiceOf, fits, hasNamesBelow, hasTag, isAddressType } from './selection.ts'
 import { ownBytes } from '../../base/own-bytes.ts'
@@ -17,7 +18,7 @@ import {
 } from './answer.ts'
 import { pending, type Directory, type Instance, type Node, type Pending } from '../directory/directory.ts'
 import { parseIp } from '../../base/net/ip.ts'
-import { canTakeTraffic, evaluateChosen, evaluatorOf, listedOf, type ToCandidate } from './candidates.ts'
+import { canTakeTraffic, evaluateChosen, evaluatorOf, type ToCandidate } from './candidates.ts'
 import { addressesMax, aliasesMax, behindMax, metaBytesMax, nameServersMax, srvMax } from './limits.ts'
 import { rcode, recordType } from './message.ts'
 import { encodeLabels, encodeName, isHostName, questionAt, splitName } from './name.ts'
@@ -218,7 +219,7 @@ export class Lookup {
     }
     const isSelected = (each: Instance): boolean => tag === '' || hasTag(each, (own) => own === tag)
     const evaluate = found?.isLikeService ? evaluatorOf(this.#settings, isSelected) : evaluateChosen
-    const usable = all.filter(listedOf(all, evaluate, this.#settings))
+    const usable = all.filter(listedIn(all, evaluate))
     this.#noteSought(asked, { label: declaration.label, name, isFound: all.length > 0 })
     if (!found || usable.length === 0) return this.#nothing(asked, rcode.noSuchName)
     const ttl = found.isLikeService ? serviceTtl(ttls, name) : found.ttl
@@ -253,7 +254,7 @@ export class Lookup {
           (tag === '' || hasTag(each, (own) => own === wanted) || findPort(each, tagPort) !== undefined) &&
           (port === undefined || findPort(each, port) !== undefined)
         const most = type === recordType.srv ? srvMax : addressesMax
-        const isListed = listedOf(instances, evaluatorOf(this.#settings, isWanted), this.#settings)
+        const isListed = listedIn(instances, evaluatorOf(this.#settings, isWanted))
         const usable = this.#some(instances, most, isListed)
         const isWell = (each: Instance): boolean => canTakeTraffic(each, this.#settings.onlyPassing)
         const isAbove =
@@ -337,8 +338,7 @@ export class Lookup {
       })
     }
     const addresses = instances.map((each) => serviceAddress(each, asked.type))
-    const weights = this.#settings.weighted ? addressWeights(instances, asked.type, evaluate) : undefined
-    const answer = this.#addresses(addresses, ttl, asked, weights)
+    const answer = this.#addresses(addresses, ttl, asked, addressWeights(instances, asked.type, evaluate))
     if (!answer) return this.#nothing(asked, rcode.none)
     return { ...answer, rowsMax: this.#settings.aRecordLimit || Number.POSITIVE_INFINITY }
   }

@@ -26,6 +26,8 @@ export interface RowSettings {
   readonly addressesOf: (name: string) => readonly Buffer[]
 }
 
+const srvWeightMax = 65_535
+
 /** Tagged addresses distinguish IPv4 and IPv6. Like Consul, we prefer IPv6. */
 function families(type: number): readonly string[] {
   if (type === recordType.a) return ['lan_ipv4']
@@ -51,7 +53,7 @@ export function serviceRows(instances: readonly Instance[], settings: RowSetting
   const targets = new Map<string, Target>()
   const encoder = new MetaEncoder()
   // SRV clients use equal shares if all records have weight 0.
-  const isByWeight = followsWeights(instances, settings.evaluate)
+  const scale = followsWeights(instances, settings.evaluate) ? weightScaleOf(instances, settings.evaluate) : 0
   for (const instance of instances) {
     const { node, service } = instance
     const key = `${node.name} ${service.address} ${service.port}`
@@ -61,7 +63,7 @@ export function serviceRows(instances: readonly Instance[], settings: RowSetting
     if (!target) continue
     targets.set(name, target)
     const { ttl, owner, question } = settings
-    const weight = isByWeight ? settings.evaluate(instance).weight : 0
+    const weight = scale * settings.evaluate(instance).weight
     const record = srvRecord(target.name, { owner, ttl, weight, port: service.port })
     const targetAt = owner.length + srvTargetAt
     rows.set(key, rowWithTarget(record, { target, targetAt, isShort: question !== undefined }))
@@ -69,13 +71,28 @@ export function serviceRows(instances: readonly Instance[], settings: RowSetting
   return [...rows.values()]
 }
 
-/** Returns the weight of each address for this record type: the sum over the instances that have it. */
+/**
+ * HAProxy divides SRV weights by 256 and rounds up, so 95 and 5 would get equal shares. Scaling keeps the proportions
+ * for all other clients. Registered weights alone stay as in Consul.
+ */
+function weightScaleOf(instances: readonly Instance[], evaluate: ToCandidate): number {
+  if (!instances.some(({ service }) => service.weights.isOverridden)) return 1
+  const largest = instances.reduce((most, each) => Math.max(most, evaluate(each).weight), 1)
+  return Math.min(256, Math.floor(srvWeightMax / largest))
+}
+
+/**
+ * Returns the weight of each address for this record type: the sum over the instances that have it. Undefined if all
+ * instances weigh the same, as most do. Their addresses then get equal shares, as in Consul.
+ */
 export function addressWeights(
   instances: readonly Instance[],
   type: number,
   evaluate: ToCandidate,
-): ReadonlyMap<string, number> {
+): ReadonlyMap<string, number> | undefined {
   const weightOf = trafficWeights(instances, evaluate)
+  const first = instances[0] && weightOf(instances[0])
+  if (instances.every((each) => weightOf(each) === first)) return undefined
   const weights = new Map<string, number>()
   for (const instance of instances) {
     const address = serviceAddress(instance, type)

@@ -1,19 +1,22 @@
-import type { Random } from '../../base/random.ts'
+import { shuffle, type Random } from '../../base/random.ts'
 
 /** Draws items in proportion to their weights. A draw takes logarithmic time, because the sums form a Fenwick tree. */
 export class Weights<T> {
   readonly #items: readonly T[]
   readonly #weights: readonly number[]
   readonly #total: number
+  /** The items with weight 0, which come after all others. */
+  readonly #last: T[]
   /** Entry `at` is the sum of the `at & -at` weights that end with item `at - 1`. */
   readonly #sums: Float64Array
   /** The sums without the items that were drawn for this message. */
   readonly #left: Float64Array
 
-  /** Weights are whole numbers above 0. */
+  /** Weights are whole numbers, and at least one is above 0. */
   constructor(items: readonly T[], weights: readonly number[]) {
     this.#items = [...items]
     this.#weights = weights
+    this.#last = items.filter((_, index) => weights[index] === 0)
     this.#total = weights.reduce((sum, weight) => sum + weight, 0)
     this.#sums = new Float64Array(items.length + 1)
     this.#left = new Float64Array(items.length + 1)
@@ -30,14 +33,14 @@ export class Weights<T> {
     const left = this.#left
     left.set(this.#sums)
     let total = this.#total
-    while (drawn.length < count) {
+    while (drawn.length < count && total > 0) {
       const index = find(left, random.below(total))
       const weight = this.#weights[index] as number
       drawn.push(this.#items[index] as T)
       add(left, index, -weight)
       total -= weight
     }
-    return drawn
+    return drawn.length < count ? [...drawn, ...shuffle(this.#last, random)].slice(0, count) : drawn
   }
 }
 

@@ -1,6 +1,7 @@
 /** Decodes records from the API of a server, as far as DNS needs them. */
 import { realStatus } from '../../base/rules/protected-status.ts'
 import { readStatus } from '../../consul-json/check.ts'
+import { markedWeights } from '../../consul-json/instance.ts'
 import { membersOf } from '../../records/decode.ts'
 import { node } from '../../records/node.ts'
 import { readService } from '../../consul-json/service.ts'
@@ -13,7 +14,8 @@ export function readInstances(json: unknown): readonly Instance[] {
     const service = readService(Service)
     if (!service) return []
     // Keep only the required fields, because there may be thousands of instances.
-    const { name, tags, address, port, ports, taggedAddresses, weights } = service
+    const { name, tags, address, port, ports, taggedAddresses } = service
+    const weights = markedWeights(service.weights, membersOf(row))
     const peer = membersOf(Service)['PeerName']
     return {
       node: node.fromJson(Node),

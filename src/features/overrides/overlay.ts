@@ -1,5 +1,6 @@
 /** How an override combines with what is registered. Pure. */
 import { maintenanceCheckId, maintenanceCheckName } from '../../base/rules/check-ids.ts'
+import type { ShownWeights } from '../../base/rules/traffic.ts'
 import type { Overlay } from '../../state/catalog/overlay.ts'
 import type { Labels } from '../../state/records.ts'
 import { foldCase } from '../../state/topics.ts'
@@ -11,10 +12,16 @@ export function overlayOf(record: OverrideRecord): Overlay {
     fields: ({ tags, meta, weights }) => ({
       tags: record.tags ? combinedTags(tags, record.tags) : tags,
       meta: record.meta ? combinedMeta(meta, record.meta) : meta,
-      weights: record.weights ?? weights,
+      weights: record.weights ? overriddenWeights(weights, record.weights) : weights,
     }),
     check: maintenanceCheckOf(record),
   }
+}
+
+/** An override with the registered values changes nothing, and so wakes no reader. */
+function overriddenWeights(registered: ShownWeights, { passing, warning }: ShownWeights): ShownWeights {
+  const isSame = passing === registered.passing && warning === registered.warning
+  return isSame ? registered : { passing, warning, isOverridden: true }
 }
 
 /** Ignores case, as lookups by tag do. */

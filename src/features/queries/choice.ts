@@ -1,6 +1,12 @@
 /** Selects and sorts the instances for a prepared query. */
 import { shuffle } from '../../base/random.ts'
-import { candidateOf, trafficWeights, worstStatus, type Candidate } from '../../base/rules/traffic.ts'
+import {
+  candidateOf,
+  listedIn,
+  trafficWeights,
+  worstStatus,
+  type Candidate,
+} from '../../base/rules/traffic.ts'
 import { distanceFrom, nearestFirst } from '../../api/reading/near.ts'
 import { localNodeOf } from '../../api/reading/peers.ts'
 import { isProtected } from '../../api/reading/protected-instances.ts'
@@ -60,14 +66,14 @@ export interface SortedInstances {
   readonly isOrdered: boolean
 }
 
-/** Instances at the same distance are shuffled, so that callers spread over them. */
+/** Leaves out the instances that an override has withdrawn. Those at the same distance are shuffled, so that callers spread over them. */
 export async function arranged(
   instances: readonly ServiceInstance[],
   search: Search,
   { near, limit }: Order,
   { random, registry: { state } }: Pick<RegistryContext, 'random' | 'registry'>,
 ): Promise<SortedInstances> {
-  const shuffled = shuffle([...instances], random)
+  const shuffled = shuffle(instances.filter(listedIn(instances, evaluatorOf(search))), random)
   const distance = near === '' ? (): number => 0 : distanceFrom(near, state)
   const distanceOf = (instance: ServiceInstance): number => distance(localNodeOf(instance))
   const rows = near === '' ? shuffled : await nearestFirst(shuffled, distanceOf)

@@ -277,3 +277,21 @@ describe('with access control', () => {
     },
   )
 })
+
+test.each(['service', 'connect'])(
+  'without servers, /v1/health/%s?passing omits an own instance with weight 0',
+  async (kind) => {
+    const { host, agent, cutOff } = await started()
+    for (const port of [8001, 8002])
+      agent.register({ id: `api-${port}`, name: 'api', port, connect: { native: true } })
+    await agent.sync()
+    await agent.override({ ServiceID: 'api-8002', Weights: { Passing: 0 } })
+    const ports = async () => ownPorts(await host.get(`/v1/health/${kind}/api?passing&stale`))
+    expect(await ports()).toEqual([8001])
+    await cutOff()
+    expect(await ports()).toEqual([8001])
+    agent.deregister('api-8001')
+    await host.pass()
+    expect(await ports()).toEqual([8002])
+  },
+)

@@ -85,9 +85,9 @@ test('prepared queries prefer healthy instances elsewhere, then their own protec
   expect(await execute()).toEqual(['abc', 'dc1', 'true'])
 })
 
-test('the limit of a prepared query drops weight 0 first, and its whole answer lists it', async () => {
+test('the limit of a prepared query drops a registered weight 0 first, and its whole answer lists it', async () => {
   const world = await new World().begin('abc')
-  world.set('ab', 'passing', { weights: { passing: 0, warning: 0 } })
+  world.set('ab', 'passing', { weights: { passing: 0, warning: 1 } })
   const { api } = world.server
   await ask(api, 'POST /v1/query', { body: { Name: 'q', Service: { Service: 'web' } } })
   const execute = async (limit: number): Promise<string> =>

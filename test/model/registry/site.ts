@@ -12,12 +12,12 @@ import { Kubernetes } from './kubernetes.ts'
 
 const hostNumbers = { s1: 1, s2: 2, s3: 3, a: 11, b: 12, catalog: 21, txn: 22, k8s: 23, h1: 31, h2: 32 }
 
-export const dnsOptions: Readonly<Record<AgentName, { weighted?: boolean; only_passing?: boolean }>> = {
+export const dnsOptions: Readonly<Record<AgentName, { only_passing?: boolean }>> = {
   s1: {},
   s2: { only_passing: true },
-  s3: { weighted: true, only_passing: true },
+  s3: { only_passing: true },
   a: {},
-  b: { weighted: true },
+  b: {},
 }
 
 export class Site {

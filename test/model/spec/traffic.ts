@@ -6,7 +6,7 @@ export type Candidate = Pick<Listed, 'status' | 'weight' | 'isKept'>
 const isHealthy = ({ status }: Candidate, onlyPassing: boolean): boolean =>
   status === 'passing' || (status === 'warning' && !onlyPassing)
 
-/** What readers list that leave the weights to their callers. */
+/** The instances that can take traffic, whatever their weights. */
 export function usable<T extends Candidate>(target: readonly T[], onlyPassing = false): T[] {
   return target.filter((instance) => isHealthy(instance, onlyPassing) || instance.isKept)
 }

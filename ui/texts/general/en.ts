@@ -142,8 +142,7 @@ export const texts = {
   absentOverrides: 'Overrides that apply again if their instance or node returns',
   traffic: 'Traffic',
   shiftTraffic: 'Shift traffic',
-  trafficShifts:
-    'This sets the weights of all current instances. The SDK and SRV records use them; DNS address records only with dns_config.weighted.',
+  trafficShifts: 'This sets the weights of all current instances. DNS, the SDK and the mesh follow them.',
   instancesWithTag: 'Instances with the tag',
   shareInPercent: 'Traffic share in percent',
   allOthers: 'All others',

@@ -132,8 +132,7 @@ export const texts: Translation<typeof english> = {
   absentOverrides: '实例或节点恢复后将再次生效的覆盖',
   traffic: '流量',
   shiftTraffic: '调整流量',
-  trafficShifts:
-    '这将设置当前所有实例的权重。SDK 和 SRV 记录会遵循权重；启用 dns_config.weighted 后，DNS 地址记录也会遵循。',
+  trafficShifts: '这将设置当前所有实例的权重。DNS、SDK 和服务网格都会遵循权重。',
   instancesWithTag: '带此标签的实例',
   shareInPercent: '流量占比（%）',
   allOthers: '其他实例',

@@ -1,5 +1,7 @@
 /** Builds the message with the instances of one exported service. Pure. */
+import { failingWithdrawn } from '../../../api/reading/withdrawn-instances.ts'
 import { ownBytes } from '../../../base/own-bytes.ts'
+import { weightCheckId } from '../../../base/rules/check-ids.ts'
 import { worstStatus } from '../../../base/rules/traffic.ts'
 import type { Steps } from '../../../base/steps.ts'
 import { nodeJson } from '../../../consul-json/node.ts'
@@ -29,7 +31,7 @@ export function* exportMessage(
   instances: readonly ServiceInstance[],
   { datacenter, bytesMax }: { readonly datacenter: string; readonly bytesMax: number },
 ): Steps<ExportMessage> {
-  const plain = instances.filter(isExported)
+  const plain = failingWithdrawn(instances.filter(isExported))
   const parts: Buffer[] = []
   let bytes = 0
   for (const instance of plain) {
@@ -62,22 +64,26 @@ function* healthyFirst(instances: readonly ServiceInstance[], bytesMax: number):
   return parts
 }
 
-/** Nothing about the mesh leaves, and of the checks only their worst status. */
+/**
+ * Nothing about the mesh leaves, and of the checks only their worst status. Consul turns weight 0 into 1, so the check
+ * that stands for that weight leaves too. It stays separate, so that Proconsul can decide for each answer instead.
+ */
 function exported(instance: ServiceInstance, datacenter: string): Instance {
-  const { node, service, checks } = instance
+  const { node, service } = instance
   const { 'consul-virtual': _ofMesh, ...taggedAddresses } = service.taggedAddresses ?? {}
-  const check = {
-    Node: node.name,
-    CheckID: `${service.id}:overall-check`,
-    Name: 'overall-check',
-    Status: statusOf(instance),
-    ServiceID: service.id,
-    ServiceName: service.name,
-  }
+  const owner = { Node: node.name, ServiceID: service.id, ServiceName: service.name }
+  const ofWeight = instance.checks.find(({ id }) => id === weightCheckId(service.id))
+  const checks = instance.checks.filter((check) => check !== ofWeight)
+  const Status = statusOf({ ...instance, checks })
   return {
     Node: nodeJson(node, datacenter),
     Service: { ...serviceJson({ ...service, taggedAddresses }), Proxy: null, Connect: null },
-    Checks: checks.length > 0 ? [check] : [],
+    Checks: [
+      ...(checks.length > 0
+        ? [{ ...owner, CheckID: `${service.id}:overall-check`, Name: 'overall-check', Status }]
+        : []),
+      ...(ofWeight ? [{ ...owner, CheckID: ofWeight.id, Name: ofWeight.name, Status: ofWeight.status }] : []),
+    ],
   } as Instance
 }
 

@@ -1,5 +1,6 @@
 /** Turns one instance of a peer into a row, or tells why it is skipped. Pure. */
-import { worstStatus } from '../../../base/rules/traffic.ts'
+import { weightCheckId } from '../../../base/rules/check-ids.ts'
+import { mayBeWithdrawn, worstStatus } from '../../../base/rules/traffic.ts'
 import { formatBytes } from '../../../base/syntax/bytes.ts'
 import { readNode } from '../../../consul-json/node.ts'
 import { readService } from '../../../consul-json/service.ts'
@@ -41,12 +42,16 @@ export function importRow(bytes: Buffer, name: string, place: ImportPlace): Impo
     throw invalid(`a name has a control character, or more than ${nameLengthMax} characters`)
   if (!hasValidNumbers(Service)) throw invalid('its port or a weight is not between 0 and 65535')
   if (!fitsInDns(node)) throw invalid(`the metadata of its node exceeds ${nodeMetaLimits}`)
+  // The weights say the same, and leave the instance to names that select no other.
+  const checks = Checks.filter(
+    ({ CheckID }) => CheckID !== weightCheckId(service.id) || !mayBeWithdrawn(service.weights),
+  )
   const row: ImportData = {
     peer: place.peer,
     datacenter: Node?.Datacenter ?? '',
     node: nodeAtPeer(node, place),
     service: serviceAtPeer(service, place),
-    status: Checks.length === 0 ? 'none' : worstStatus(Checks.map(({ Status = '' }) => ({ status: Status }))),
+    status: checks.length === 0 ? 'none' : worstStatus(checks.map(({ Status = '' }) => ({ status: Status }))),
   }
   // No server could load a snapshot with a row that its record rejects.
   if (!importTable.record.accepts({ ...row, createIndex: 1, modifyIndex: 1 }))

@@ -11,13 +11,13 @@ import type { Reader } from './reader.ts'
 const [noError, serverFailure, noSuchName] = [0, 2, 3]
 
 export function dnsReaders(names: Names, service: Service, agent: AgentName): Reader[] {
-  const { weighted = false, only_passing = false } = dnsOptions[agent]
+  const { only_passing = false } = dnsOptions[agent]
   const client = new DnsClient(names.site.address(agent))
   const domain = names.choice ? `${names.choice}.ns.consul` : 'consul'
   const reader = (name: string, target: Target, onlyPassing: boolean): Reader => ({
     name: `DNS ${name.replace(names.prefix, '')} at ${agent}`,
     agent,
-    answer: (weighted ? answers.receivers : answers.usable)(target, onlyPassing),
+    answer: answers.receivers(target, onlyPassing),
     ageMaxMs: Infinity,
     outlastsServers: isClient(agent) && !name.endsWith('.query'),
     mayFailWith: ({ cause }, world) => cause === serverFailure && mayBeUncached(target, world, agent),

@@ -102,7 +102,7 @@ function ofService(names: Names, service: Service): Endpoint[] {
     healthEndpoint(names, service, 'near=_agent'),
     {
       target: `/v1/health/service/${name}?passing`,
-      answer: answers.usable({ service }, true),
+      answer: answers.receivers({ service }, true),
       rowsOf: ports,
       isFollowed: true,
     },
@@ -129,8 +129,8 @@ function ofService(names: Names, service: Service): Endpoint[] {
         ),
       isFollowed: true,
     },
-    query('any', answers.usable({ service })),
-    query('blue', answers.usable({ service, tag: 'blue' }, true)),
+    query('any', answers.receivers({ service })),
+    query('blue', answers.receivers({ service, tag: 'blue' }, true)),
   ]
 }
 

@@ -23,7 +23,7 @@ export function sdkReaders(names: Names, service: Service, agent: AgentName): Re
   const finder: Reader = {
     ...common,
     name: `SDK findService(${service}) at ${agent}`,
-    answer: answers.usable({ service }),
+    answer: answers.receivers({ service }),
     ageMaxMs: 0,
     start: () => async (signal) => (await client.findService(name, { signal })).map(rows.port),
   }

@@ -4,8 +4,9 @@ import { instanceFields, serviceNodeFields } from '../../../../api/filter/fields
 import { filterOf } from '../../../../api/filter/filter.ts'
 import type { QueryString } from '../../../../api/query-string.ts'
 import { healthyInstancesWanted, instancesWanted } from '../../../../api/reading/narrowing.ts'
+import { leftOutOf } from '../../../../api/reading/withdrawn-instances.ts'
 import { realStatus } from '../../../../base/rules/protected-status.ts'
-import { instanceJson, serviceNodeJson } from '../../../../consul-json/instance.ts'
+import { instanceJson, markedWeights, serviceNodeJson } from '../../../../consul-json/instance.ts'
 import type { InstanceList } from '../../../../ports/route.ts'
 import { serviceFields } from '../../../../records/service.ts'
 import { meshNameOf, withDestination } from '../../../../state/catalog/mesh-index.ts'
@@ -36,7 +37,7 @@ export function withOwnTexts(rows: readonly string[], own: Own, read: ListRead):
   }
   const isNarrowed = !!query.first('tag') || !!query.first('filter')
   const encode = encoderOf(read)
-  return withOwnRows(rows, own, form, (cached) =>
+  const merged = withOwnRows(rows, own, form, (cached) =>
     instancesOn(own).flatMap((instance) => {
       const { service } = instance
       const old = cached.get(service.id)
@@ -52,6 +53,15 @@ export function withOwnTexts(rows: readonly string[], own: Own, read: ListRead):
       return encode(withServerFacts(shown, old === undefined ? undefined : parse(old), own.kept)) ?? []
     }),
   )
+  const isPassingOnly = list.hasChecks && healthyInstancesWanted(query).isPassingOnly
+  return merged !== rows && isPassingOnly ? withoutWithdrawn(merged) : merged
+}
+
+/** Otherwise an instance with weight 0, which the server has left out, would return with the registrations. */
+function withoutWithdrawn(rows: readonly string[]): readonly string[] {
+  const instances = rows.map(parseHealthRow)
+  const isLeftOut = leftOutOf(instances)
+  return rows.filter((_, at) => !isLeftOut(instances[at] as CachedInstance))
 }
 
 /** The function returns undefined for an instance that the parameters leave out. */
@@ -80,14 +90,17 @@ interface HealthRow {
   readonly Service: Json
   readonly Checks: readonly { readonly CheckID: string; readonly Status: CheckStatus }[]
   readonly Protected?: boolean
+  readonly WeightsOverridden?: boolean
 }
 
 function parseHealthRow(row: string): CachedInstance {
-  const { Node, Service, Checks, Protected } = JSON.parse(row) as HealthRow
+  const json = JSON.parse(row) as HealthRow
+  const { Node, Service, Checks, Protected } = json
+  const service = serviceIn(Service, '', Service['Service'])
   const shown = (status: CheckStatus): boolean => Checks.some(({ Status }) => Status === status)
   return {
     node: { name: Node.Node },
-    service: serviceIn(Service, '', Service['Service']),
+    service: { ...service, weights: markedWeights(service.weights, json) },
     checks: Checks.map((check) => ({ id: check.CheckID, status: realStatus(check, Protected === true) })),
     ...(Protected && { protectedAs: (['critical', 'warning'] as const).find(shown) ?? 'passing' }),
   }
