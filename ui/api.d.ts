@@ -5905,7 +5905,7 @@ export interface HttpRouteEntry {
       Limits?: ServiceLimits
       /** Not supported; leave it empty. */
       TLS?: Record<string, unknown>
-      /** Its share, relative to the others. */
+      /** Its share, relative to the others. Default: 1. With 0 beside a positive weight, it gets no traffic. */
       Weight?: number
       /** The handling of requests. */
       Filters?: {

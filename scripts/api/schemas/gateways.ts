@@ -111,7 +111,8 @@ export const gatewayEntries = [
     Method: 'Default: any.',
     Services: 'Where the requests go.',
     'Rules.Services.Name': "The service's name.",
-    Weight: 'Its share, relative to the others.',
+    Weight:
+      'Its share, relative to the others. Default: 1. With 0 beside a positive weight, it gets no traffic.',
   }),
   entry('tcp-route', "Sends an API gateway's connections to a service.", {
     ...routeNotes,

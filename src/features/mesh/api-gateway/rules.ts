@@ -89,11 +89,13 @@ const everything: RuleMatch = { headers: [], method: '', path: { match: 'prefix'
 
 function rulesOf(rule: HttpRule, route: string): Rule[] {
   const total = rule.services.reduce((sum, { weight }) => sum + weight, 0)
-  const shares = rule.services.map((service) => ({
-    service: service.name,
-    percent: Math.max(Math.round((10_000 * service.weight) / total), 1) / 100,
-    ...headersOf(rule, service),
-  }))
+  const shares = rule.services
+    .filter(({ weight }) => weight > 0)
+    .map((service) => ({
+      service: service.name,
+      percent: Math.max(Math.round((10_000 * service.weight) / total), 1) / 100,
+      ...headersOf(rule, service),
+    }))
   const destination = destinationOf(rule)
   const matches = rule.matches.length > 0 ? rule.matches : [everything]
   return matches.map((match) => ({ route, match: matchOf(match), destination, shares, closedPercent: 0 }))

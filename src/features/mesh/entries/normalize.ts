@@ -59,14 +59,15 @@ function apiRoute<Route extends ApiRoute>(given: Route): Route {
   return { ...given, parents: withKind(given.parents, 'api-gateway'), status: noStatus }
 }
 
-/** Clients send a weight of 0 to mean "not set". */
+/** Consul's Go client sends 0 for an omitted weight, so 0 means no traffic only beside a positive weight. */
 function httpRule(rule: HttpRule): HttpRule {
   const matches = rule.matches.map((match) => ({
     ...match,
     method: match.method.toUpperCase(),
     path: match.path.match === '' ? { match: 'prefix', value: match.path.value || '/' } : match.path,
   }))
-  const services = rule.services.map((service) => ({ ...service, weight: Math.max(service.weight, 1) }))
+  const least = rule.services.some(({ weight }) => weight > 0) ? 0 : 1
+  const services = rule.services.map((service) => ({ ...service, weight: Math.max(service.weight, least) }))
   return { ...rule, matches, services }
 }
 

@@ -9,6 +9,7 @@ import { areModesOn, gatewayModesIn } from '../entries/gateway-modes.ts'
 import { isHiddenByGrpc } from '../entries/hidden-headers.ts'
 import { openPathWarnings } from './open-paths.ts'
 import { entryLabel, type EntryData } from '../entries/entry.ts'
+import type { HttpRule } from '../entries/kinds/api-routes.ts'
 import type { UpstreamConfig } from '../entries/kinds/service-defaults.ts'
 import { entriesOf } from '../entries/table.ts'
 import { whyEnvoyMisreads } from '../entries/validation/envoy-pattern.ts'
@@ -67,8 +68,18 @@ function ofKind(entry: EntryData, around: WarningContext): Iterable<string | und
       return ingressWarnings(entry, around)
     case 'terminating-gateway':
       return terminatingWarnings(entry, around)
+    case 'http-route':
+      return inEach('Rules', entry.rules, zeroWeightWarnings)
     default:
       return []
+  }
+}
+
+/** The author may not have written that 0. */
+function* zeroWeightWarnings({ services }: HttpRule): Problems {
+  for (const { name, weight } of services) {
+    if (weight === 0)
+      yield `${quoted(name)} has the Weight 0, and gets NO TRAFFIC. Consul's Go client and its agents send 0 for an omitted weight; to give it traffic, state its Weight`
   }
 }
 

@@ -378,3 +378,18 @@ test('every kind survives the way to Consul and back', async () => {
   expect([contentOf(state), omissions]).toEqual([contentOf(registry.state), []])
   expect(exported.needs()).toMatchObject({ 'http-route entries': 15, 'file-system-certificate entries': 19 })
 })
+
+test('a write warns of a weight of 0, which a client may have sent for an omitted one', async () => {
+  const { send } = entryWorld()
+  const warningsFor = async (Weight?: number): Promise<string> => {
+    const Services = [
+      { Name: 'a', Weight: 9 },
+      { Name: 'b', Weight },
+    ]
+    return JSON.stringify(
+      (await send('PUT /v1/config', httpRoute('shop', { Rules: [{ Services }] }))).headers,
+    )
+  }
+  expect(await warningsFor(0)).toContain('has the Weight 0')
+  expect(await warningsFor()).not.toContain('has the Weight 0')
+})

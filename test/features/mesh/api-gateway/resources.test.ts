@@ -142,6 +142,19 @@ test("weights multiply with a service's splitter, and its router does not apply"
   expect(Object.keys(built(state, 'cluster')).toSorted()).toEqual(['cart', 'next', 'shop'])
 })
 
+test.each([
+  ['0 beside a positive weight gets no traffic', [9, 0], 'a'],
+  ['nor beside an omitted one', [0, undefined], 'b'],
+  ['the others divide it', [3, 0, 1], 'a 7500, c 2500'],
+  ['an omitted weight is 1', [9, undefined], 'a 9000, b 1000'],
+  ['all get equal shares if all have 0', [0, 0], 'a 5000, b 5000'],
+])('in a rule, %s', (_case, weights, shares) => {
+  const Services = weights.map((Weight, at) => ({ Name: 'abc'[at], Weight }))
+  const { cluster, weighted_clusters: split } = routesFor({ Services })[0]?.route ?? {}
+  const { clusters } = (split ?? {}) as { clusters?: readonly { name: string; weight: number }[] }
+  expect(clusters?.map(({ name, weight }) => `${name} ${weight}`).join(', ') ?? cluster).toBe(shares)
+})
+
 test('a rule without a readable service answers 503, and no later rule gets its requests', () => {
   const Rules = [rule('/', 'shop'), rule('/admin', 'admin'), rule('/no', '', { Services: [] })]
   const state = serving(httpRoute('shop', { Rules }))

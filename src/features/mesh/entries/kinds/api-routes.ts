@@ -1,6 +1,16 @@
 /** The routes of API gateways. Each names the listeners that it wants to be bound to. */
 import { field, optional } from '../../../../records/record.ts'
-import { count, flag, list, number, orNil, text, texts, type TypeOf } from '../../../../records/types.ts'
+import {
+  count,
+  flag,
+  list,
+  number,
+  orNil,
+  text,
+  texts,
+  type Type,
+  type TypeOf,
+} from '../../../../records/types.ts'
 import { entryReference, entryStatus, nullIfEmpty, serviceLimits } from './api-gateway.ts'
 import {
   entryRecord,
@@ -70,7 +80,10 @@ const tcpService = entryRecord({
 })
 export type RoutedService = TypeOf<typeof tcpService>
 
-const httpService = entryRecord({ ...tcpService.fields, weight: field('Weight', number), ...filtering })
+/** An omitted weight is 1, because 0 means no traffic. */
+const weight: Type<number> = { ...number, fromJson: (value, at) => number.fromJson(value ?? 1, at) }
+
+const httpService = entryRecord({ ...tcpService.fields, weight: field('Weight', weight), ...filtering })
 
 const httpRule = entryRecord({
   ...filtering,
