@@ -69,6 +69,55 @@ describe('dots in names', () => {
     await register({ Node: 'api', Address: '10.0.1.3', Service: { Service: 'api', Tags: ['orders'] } })
     expect(found('orders.api')).toEqual(['10.0.1.3'])
   })
+
+  test.each([
+    ['has no such tag', [], 'passing', 'orders.api', ['10.0.1.2']],
+    ['has no such tag, and the name has one', [], 'passing', 'v1.orders.api', ['10.0.1.2']],
+    ['has only a longer tag', ['eu.orders'], 'passing', 'orders.api', ['10.0.1.2']],
+    ['has the tag', ['orders'], 'passing', 'orders.api', ['10.0.1.1']],
+    ['has the tag, but has failed', ['orders'], 'critical', 'orders.api', []],
+  ])('orders.api beside an api that %s', async (_case, Tags, Status, name, addresses) => {
+    const world = dnsWorld()
+    const Check = { Name: 'alive', Status }
+    await world.register({ Node: 'a', Address: '10.0.1.1', Service: { Service: 'api', Tags }, Check })
+    await world.register({ Node: 'b', Address: '10.0.1.2', Service: { Service: 'orders.api', Tags: ['v1'] } })
+    expect(addressesIn(world.ask({ name: `${name}.service.consul`, type: 'A' }))).toEqual(addresses)
+  })
+})
+
+describe('an instance whose address is one of our names', () => {
+  async function worldWith(Address: string): Promise<ReturnType<typeof dnsWorld>> {
+    const world = dnsWorld()
+    await world.register({
+      Node: 'a',
+      Address: '10.0.0.1',
+      Service: { Service: 'vault', Tags: ['active'], Address, Port: 1 },
+    })
+    await world.register({ Node: 'b', Address: '10.0.0.2', Service: { Service: 'other' } })
+    return world
+  }
+
+  test.each([
+    'vault.service.consul',
+    'Vault.Service.Consul.',
+    'active.vault.service.consul',
+    'vault.service.dc1.consul',
+    'vault.service.default.ns.consul',
+  ])('is at its node if %s selects it', async (address) => {
+    const world = await worldWith(address)
+    for (const name of ['vault.service.consul', 'active.vault.service.consul']) {
+      expect(addressesIn(world.ask({ name, type: 'A' }))).toEqual(['10.0.0.1'])
+      expect(addressesIn(world.ask({ name, type: 'SRV' }))).toEqual(['1 1 1 a.node.dc1.consul.'])
+    }
+  })
+
+  test.each(['other.service.consul', 'standby.vault.service.consul', 'vault.service.example.com'])(
+    'keeps the alias %s, which does not select it',
+    async (address) => {
+      const { answers } = (await worldWith(address)).ask({ name: 'vault.service.consul', type: 'CNAME' })
+      expect(answers).toMatchObject([{ data: `${address}.` }])
+    },
+  )
 })
 
 test.each(['http://10.0.0.1', '10.1.2.3:8080', '[fd00::5]', '10.1.2.300', 'a b.example.org'])(

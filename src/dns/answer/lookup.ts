@@ -2,7 +2,7 @@
 import { isOfAgent } from '../../base/rules/agent-node.ts'
 import { listedIn } from '../../base/rules/traffic.ts'
 import { isRefused, serversName } from './guard.ts'
-import { choiceOf, fits, hasNamesBelow, hasTag, isAddressType } from './selection.ts'
+import { choiceOf, fits, hasTag, isAddressType, selectionOf } from './selection.ts'
 import { ownBytes } from '../../base/own-bytes.ts'
 import type { DnsConfig } from '../../config/dns.ts'
 import type { Query, Topic } from '../../state/reader.ts'
@@ -22,7 +22,8 @@ import { canTakeTraffic, evaluateChosen, evaluatorOf, type ToCandidate } from '.
 import { addressesMax, aliasesMax, behindMax, metaBytesMax, nameServersMax, srvMax } from './limits.ts'
 import { rcode, recordType } from './message.ts'
 import { encodeLabels, encodeName, isHostName, questionAt, splitName } from './name.ts'
-import { atPort, findPort, portInTag } from './named-ports.ts'
+import { atPort } from './named-ports.ts'
+import { withoutOwnNames } from './own-name.ts'
 import { isPeer } from './peer-place.ts'
 import { addressRecord, MetaEncoder, nsTargetAt, recordOf, soaRecord } from './records.ts'
 import { addressWeights, nodeAddress, serviceAddress, serviceRows } from './service-rows.ts'
@@ -237,36 +238,27 @@ export class Lookup {
   }
 
   /**
-   * Returns healthy instances of the first service that exists, as many as a message can contain. `isAbove` means that
-   * the tag is the end of a longer tag with a dot, so names exist below this one.
+   * Returns healthy instances of the first reading of the name that selects any instance, as many as a message can
+   * contain. `isAbove` means that the tag is the end of a longer tag with a dot, so names exist below this one.
    */
   #usable(names: readonly ServiceName[], asked: Request): { usable: readonly Instance[]; isAbove: boolean } {
     const { datacenter, directory, type, depth } = asked
-    for (const { service, tag, port } of names) {
-      const instances = this.#read(directory.instances(service, datacenter)) ?? []
+    let isAbove = false
+    for (const name of names) {
+      const instances = this.#read(directory.instances(name.service, datacenter)) ?? []
       const isFound = instances.length > 0
       if (depth > 0) this.#behind += instances.length
-      if (isFound || !this.#sought) this.#noteSought(asked, { label: 'service', name: service, isFound })
-      if (isFound) {
-        const wanted = tag.toLowerCase()
-        const tagPort = portInTag(wanted)
-        const isWanted = (each: Instance): boolean =>
-          (tag === '' || hasTag(each, (own) => own === wanted) || findPort(each, tagPort) !== undefined) &&
-          (port === undefined || findPort(each, port) !== undefined)
-        const most = type === recordType.srv ? srvMax : addressesMax
-        const isListed = listedIn(instances, evaluatorOf(this.#settings, isWanted))
-        const usable = this.#some(instances, most, isListed)
-        const isWell = (each: Instance): boolean => canTakeTraffic(each, this.#settings.onlyPassing)
-        const isAbove =
-          usable.length === 0 &&
-          tag !== '' &&
-          instances.some((each) => isWell(each) && hasNamesBelow(each, wanted))
-        const named = port ?? tagPort
-        return { usable: named === undefined ? usable : usable.map((each) => atPort(each, named)), isAbove }
-      }
-      if (this.#isPending) break
+      if (isFound || !this.#sought) this.#noteSought(asked, { label: 'service', name: name.service, isFound })
+      const { matchesTag, isWanted, isBelow, port } = selectionOf(name)
+      const isListed = listedIn(instances, evaluatorOf(this.#settings, isWanted))
+      const usable = this.#some(instances, type === recordType.srv ? srvMax : addressesMax, isListed)
+      if (usable.length > 0)
+        return { usable: port === undefined ? usable : usable.map((each) => atPort(each, port)), isAbove }
+      isAbove ||= instances.some((each) => isBelow(each) && canTakeTraffic(each, this.#settings.onlyPassing))
+      // Health plays no part, or a failure would send the callers of one service to another.
+      if (this.#isPending || instances.some(matchesTag)) break
     }
-    return { usable: [], isAbove: false }
+    return { usable: [], isAbove }
   }
 
   /**
@@ -300,12 +292,14 @@ export class Lookup {
   }
 
   #service(
-    instances: readonly Instance[],
+    registered: readonly Instance[],
     evaluate: ToCandidate,
     asked: Request,
     found: { readonly ttl?: number | undefined; readonly datacenter: string | undefined } = asked,
   ): Answer {
     const { ttl: ownTtl, datacenter = this.#place.datacenter } = found
+    const place = { ...this.#place, datacenter }
+    const instances = withoutOwnNames(registered, { ...asked, place, namespace: asked.directory.namespace })
     const ttl = ownTtl ?? serviceTtl(this.#settings.serviceTtl, instances[0]?.service.name ?? '')
     if (asked.type === recordType.srv) {
       const { additionalMeta } = this.#settings

@@ -90,9 +90,10 @@ export function addressWeights(
   type: number,
   evaluate: ToCandidate,
 ): ReadonlyMap<string, number> | undefined {
+  const usual = instances[0]?.service.weights.passing
+  if (instances.every(({ service: { weights } }) => weights.passing === usual && weights.warning === usual))
+    return undefined
   const weightOf = trafficWeights(instances, evaluate)
-  const first = instances[0] && weightOf(instances[0])
-  if (instances.every((each) => weightOf(each) === first)) return undefined
   const weights = new Map<string, number>()
   for (const instance of instances) {
     const address = serviceAddress(instance, type)

@@ -57,12 +57,11 @@ function ofTarget({ service, tag, isInMesh }: Target, select: (target: Listed[])
 
 /**
  * In DNS, `blue.db` means `db` with a tag, or else a service named `blue.db`. An agent looks up the second only
- * when `db` has no instance. If it loses the last one while the servers are away, that name was never cached.
+ * when no instance of `db` has the tag. If the last one loses it while the servers are away, that name was never cached.
  */
 export function mayBeUncached({ service, tag }: Target, world: World, agent: AgentName): boolean {
   if (!tag || !world.lastKnown) return false
-  const isOfService = (each: { readonly service: Service }): boolean => each.service === service
-  return world.lastKnown.instances.some(isOfService) && !catalogAt(world, agent).some(isOfService)
+  return !catalogAt(world, agent).some((each) => each.service === service && each.tags.includes(tag))
 }
 
 function ofKeys(select: (world: World) => string[]): Answer {
