@@ -73,6 +73,7 @@ export async function openCache(agent: AgentBasics, ports: CachePorts): Promise<
     nodeName,
     classify,
     secrets: ownSecrets,
+    dnsSecret: secret,
     inDefault: inside?.root.ownNode,
   })
   const readParts = {

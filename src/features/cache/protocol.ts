@@ -65,6 +65,9 @@ export interface Head {
 /** In place of a status, in a subject of the kind `checks`: all checks of the catalog, as the web UI reads them. */
 export const localChecks = 'local'
 
+/** The list of services with only its mark `sharedNames`. A server of 0.11.0 sends the rows too. */
+export const onlySharedNames = 'shared'
+
 /** A subject's metadata besides its rows. Marks are part of the version. */
 export interface Marks {
   /** The server left out rows that the token may not see. */

@@ -85,8 +85,10 @@ test('without servers, the instances of this agent are as it knows them', async 
 test('the instances of this agent do not wait until a frozen server counts as lost', async () => {
   const host = new TestHost()
   const { find } = dnsOf(host)
+  const agent = new TestAgent(host)
+  await host.pass()
   host.isFrozen = true
-  new TestAgent(host).register({ id: 'own', name: 'own' })
+  agent.register({ id: 'own', name: 'own' })
   expect(await find('own')).toBe(pending)
   await host.pass(1_000)
   expect([await find('own'), await find('other')]).toEqual([['here passing,passing'], pending])
@@ -171,13 +173,15 @@ describe('in a flood of missing names', () => {
 
   test('without servers they are unknown, and the instances of this agent are found', async () => {
     const { host, flood, find } = await flooded()
+    const agent = new TestAgent(host)
+    await host.pass()
     host.connect(undefined)
     await host.pass(1_000)
-    new TestAgent(host).register({ id: 'own', name: 'own' })
+    agent.register({ id: 'own', name: 'own' })
     expect([await flood(), await find('own'), host.cache.size]).toEqual([
       [pending],
       ['here passing,passing'],
-      3,
+      4,
     ])
   })
 

@@ -137,6 +137,7 @@ export class TestHost {
       nodeName: 'here',
       classify: routes.classify,
       secrets,
+      dnsSecret: () => secrets().at(-1) ?? '',
     })
     this.#reads = new CachedReads({
       ...tools,

@@ -56,7 +56,8 @@ export function cachedDirectory(parts: DirectoryParts): Directory {
       const held = find('service', name, datacenter)
       if (!held) return remote.instances(service, datacenter)
       const listed = valueOf<readonly ServiceInstance[]>(held, parts, [])
-      const mayHaveOwn = !held.entry.isShared && (listed !== pending || isCutOff(held))
+      const mayHaveOwn =
+        !held.entry.isShared && (listed !== pending || (isCutOff(held) && ownNode.sharedNames.isLocal(name)))
       const own = mayHaveOwn ? ownOf(held) : undefined
       if (!own) return queryOf(held, listed)
       const all = withOwnInstances(listed === pending ? [] : listed, own, name)

@@ -99,6 +99,25 @@ test('without servers, DNS gives neither the local namesake nor the name of an i
   expect(await find('web')).toBe(pending)
 })
 
+test.each([
+  ['a shared name fails', 'web', true, pending],
+  ['a local name has the own instance', 'db', true, ['10.0.0.7']],
+  ['every name fails on a host that has never reached a server', 'db', false, pending],
+])('without servers and without its entry, %s', async (_case, name, hasFile, found) => {
+  const { host } = await world()
+  await host.pass(4_000)
+  const file = { scope: '', nowMs: host.clock.nowMs(), wallNowMs: host.wallNowMs() }
+  const text = (await encodeCache(host.cache, file)) as string
+  const restarted = new TestHost()
+  restarted.connect(undefined)
+  if (hasFile) restoreCache(restarted.cache, text, { ...file, nowMs: restarted.clock.nowMs() })
+  new TestAgent(restarted).register({ id: name, name, address: '10.0.0.7' })
+  const { find } = dnsOf(restarted)
+  await find(name)
+  await restarted.pass(4_000)
+  expect(await find(name)).toEqual(found)
+})
+
 test('the file has shared names, but no answers for ?peer', async () => {
   const { host, peers } = await world()
   await peers.put(imported('db', 1))

@@ -19,6 +19,7 @@ import { overlaysIn, OwnOverrides } from './overrides.ts'
 import { withOwnChecks, withOwnInstances, withOwnNode, withOwnTags } from './records.ts'
 import { withOwnTexts } from './replies.ts'
 import type { Own } from './rows.ts'
+import { SharedNames } from './shared-names.ts'
 import { isRaised, nextShown, type Sent, type Shown } from './shown.ts'
 
 /** Tokens may change, and one that was rejected may be accepted later. */
@@ -39,6 +40,7 @@ export interface OwnNodeParts {
   readonly classify: RouteTable['classify']
   /** The secrets of the tokens with which the agent may read its overrides. */
   readonly secrets: () => readonly string[]
+  readonly dnsSecret: () => string
   /** In another namespace. A drain of the host must hold even if no server has copied it here yet. */
   readonly inDefault?: OwnNode | undefined
 }
@@ -56,6 +58,7 @@ function keptFieldsIn({ local: { catalogSync }, overrides, servicesAtStart }: Ru
 }
 
 export class OwnNode {
+  readonly sharedNames: SharedNames
   readonly #parts: OwnNodeParts
   /** By entry or last reply. Only for those that the agent has changed, or may have to. */
   readonly #shown = new WeakMap<object, Shown & { readonly madeWith: OwnHost | undefined }>()
@@ -69,6 +72,7 @@ export class OwnNode {
 
   constructor(parts: OwnNodeParts) {
     this.#parts = parts
+    this.sharedNames = new SharedNames(parts.cache)
   }
 
   /** Until then, all readers get what servers have sent. */
@@ -84,6 +88,7 @@ export class OwnNode {
       const now = [...local.denials().keys(), ...keptFieldsIn(running)].join()
       if (now !== answers) [this.#host, answers] = [undefined, now]
       overrides.follow(secrets())
+      this.sharedNames.follow(this.#parts.dnsSecret())
       cancel = clock.after(refreshMs, refresh)
     }
     refresh()
