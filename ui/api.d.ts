@@ -770,6 +770,8 @@ export interface Endpoints {
       'service-id'?: string
       /** A service's name. */
       service?: string
+      /** Only overrides whose weights were set by this tag. */
+      'with-tag'?: string
       dc?: string
       index?: number
       wait?: string
@@ -794,6 +796,8 @@ export interface Endpoints {
       'service-id'?: string
       /** A service's name. */
       service?: string
+      /** Only overrides whose weights were set by this tag. */
+      'with-tag'?: string
       /** The parts to remove. Default: all. */
       part?: Array<'maintenance' | 'weights' | 'tags' | 'meta'>
       dc?: string
@@ -6910,6 +6914,8 @@ export interface CatalogOverride {
   ServiceID: string
   /** The instance's service. */
   ServiceName: string
+  /** The tag by which the weights were set. An override with this field has no `Node`, and holds the weights for new instances. */
+  WithTag?: string
   /** Takes it out of service. The text is the reason, and must not be empty. */
   Maintenance?: string
   /** They replace the registered weights. */
@@ -6930,6 +6936,8 @@ export interface CatalogOverride {
     SetAt: string
     /** When the part expires. */
     ExpiresAt?: string
+    /** The tag by which the weights were set. An override with this field has no `Node`, and holds the weights for new instances. */
+    WithTag?: string
   }>
   /** When the instance or node left the catalog. */
   AbsentSince?: string
@@ -6956,6 +6964,8 @@ export interface OverrideChange {
     /** Default: 1, or 0 if `Passing` is 0. */
     Warning?: number
   }
+  /** A tag of the instance. `Weights` then also apply to instances of its service that register with this tag later. */
+  WithTag?: string
   /** Added to the registered tags. `!tag` hides one. */
   Tags?: string[]
   /** Adds or replaces metadata. An empty value hides its key. */

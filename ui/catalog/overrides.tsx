@@ -12,7 +12,7 @@ import { classes } from '../parts/classes.ts'
 import { list, say, sentence, verbatim } from '../parts/language.tsx'
 import { OriginLine } from './origin.tsx'
 
-export type Target = Pick<CatalogOverride, 'Node' | 'ServiceID' | 'ServiceName'>
+export type Target = Pick<CatalogOverride, 'Node' | 'ServiceID' | 'ServiceName' | 'WithTag'>
 
 const parts = ['Maintenance', 'Weights', 'Tags', 'Meta'] as const
 type Part = (typeof parts)[number]
@@ -20,8 +20,8 @@ type Part = (typeof parts)[number]
 /** The maximum number of changes that the agent accepts in one request. */
 const changesMax = 1_000
 
-const keyOf = ({ Node, ServiceID, ServiceName }: Target): string =>
-  JSON.stringify([Node.toLowerCase(), ServiceID, ServiceName.toLowerCase()])
+const keyOf = ({ Node, ServiceID, ServiceName, WithTag }: Target): string =>
+  JSON.stringify([Node.toLowerCase(), WithTag ?? ServiceID, ServiceName.toLowerCase()])
 
 export const targetOf = (node: string, service?: Service): Target => ({
   Node: node,
@@ -63,7 +63,7 @@ export function OverrideList({
       title: say('removeOverride'),
       about: sentence('overrideEnds', {
         what: partText(override, part),
-        name: override.ServiceID || override.Node,
+        name: override.WithTag ?? (override.ServiceID || override.Node),
       }),
       name: say('removeOverride'),
       run: () => removeOverride(override, part),
@@ -86,7 +86,7 @@ export function OverrideList({
   )
 }
 
-/** The overrides that are waiting for an instance to return. */
+/** The overrides that are waiting for an instance to return, or for new ones with a tag. */
 export function AbsentOverrides({
   overrides,
   present,
@@ -106,9 +106,11 @@ export function AbsentOverrides({
         {absent.map((override) => (
           <div key={keyOf(override)} class="card">
             <p>
-              {override.ServiceID
-                ? sentence('instanceOnNode', { id: override.ServiceID, node: override.Node })
-                : verbatim(override.Node)}
+              {override.WithTag
+                ? sentence('newInstancesWithTag', { tag: override.WithTag })
+                : override.ServiceID
+                  ? sentence('instanceOnNode', { id: override.ServiceID, node: override.Node })
+                  : verbatim(override.Node)}
             </p>
             <OverrideList override={override} actions={actions} />
           </div>
@@ -138,12 +140,13 @@ export async function setOverrides(changes: readonly OverrideChange[]): Promise<
 
 /** Without a node, removes the override for all instances of the service. */
 export async function removeOverride(
-  { Node, ServiceID, ServiceName }: Partial<Target>,
+  { Node, ServiceID, ServiceName, WithTag }: Partial<Target>,
   part: Part,
   scope: Scope = shownScope(),
 ): Promise<void> {
   const query = {
-    node: Node,
+    node: Node || undefined,
+    'with-tag': WithTag,
     'service-id': ServiceID || undefined,
     service: ServiceName || undefined,
     part: [part.toLowerCase() as Lowercase<Part>],

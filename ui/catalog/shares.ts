@@ -42,6 +42,15 @@ export function byTag(instances: readonly Instance[]): Map<string, Instance[]> {
   )
 }
 
+/** A tag that all of `some` have, and none of `others`. */
+export function tagOfOnly(some: readonly Instance[], others: readonly Instance[]): string | undefined {
+  const has =
+    (tag: string) =>
+    ({ Service }: Instance) =>
+      Service.Tags?.includes(tag)
+  return some[0]?.Service.Tags?.find((tag) => some.every(has(tag)) && !others.some(has(tag)))
+}
+
 /** Returns the instance as it would look with an override of this weight. */
 export function withWeight(instance: Instance, weight: number): Instance {
   return {

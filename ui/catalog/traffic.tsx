@@ -104,7 +104,7 @@ function WeightsCard({
   traffic: { name, shares, tags, splitter, actions },
   overrides,
 }: CardProps): ComponentChildren {
-  const origins = overrides.flatMap(({ Origins }) => Origins['Weights'] ?? [])
+  const origins = overrides.flatMap(({ Origins, WithTag }) => (WithTag ? [] : (Origins['Weights'] ?? [])))
   const [latest] = origins.toSorted((a, b) => Date.parse(b.SetAt) - Date.parse(a.SetAt))
   if (!latest) return null
   const confirm = (): void =>

@@ -10,13 +10,15 @@ import { OriginFields } from './origin.tsx'
 import { setOverrides } from './overrides.tsx'
 import { RoutingNotice } from './routing-notice.tsx'
 import { ShareRow } from './share-row.tsx'
-import { sharesOf, sumOf, weightsFor, withWeight } from './shares.ts'
+import { sharesOf, sumOf, tagOfOnly, weightsFor, withWeight } from './shares.ts'
 import type { Traffic } from './traffic.tsx'
 
 /** A group without a weight leaves its instances' weights unchanged. */
 interface Group {
   readonly name: ComponentChildren
   readonly weight?: number
+  /** New instances with this tag get the weight too. */
+  readonly tag?: string | undefined
   readonly instances: readonly Instance[]
 }
 
@@ -32,8 +34,8 @@ export function askToShift({ name, instances, shares, tags, actions }: Traffic):
     )
     const weights = weightsFor(share.value, chosen, others)
     const groups = [
-      { name: verbatim(tag.value), weight: weights.chosen, instances: chosen },
-      { name: say('allOthers'), weight: weights.others, instances: others },
+      { name: verbatim(tag.value), weight: weights.chosen, tag: tag.value, instances: chosen },
+      { name: say('allOthers'), weight: weights.others, tag: tagOfOnly(others, chosen), instances: others },
     ]
     const fields = (
       <>
@@ -94,13 +96,14 @@ function weightChange(service: string, groups: readonly Group[], { title, about,
     run(valueOf) {
       const origin = { Reason: valueOf('reason'), TTL: valueOf('ttl') }
       return setOverrides(
-        groups.flatMap(({ weight, instances }) =>
+        groups.flatMap(({ weight, tag, instances }) =>
           weight === undefined
             ? []
             : instances.map(({ Node, Service }) => ({
                 Node: Node.Node,
                 ServiceID: Service.ID,
                 Weights: { Passing: weight },
+                ...(tag && { WithTag: tag }),
                 ...origin,
               })),
         ),

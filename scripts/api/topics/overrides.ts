@@ -30,6 +30,8 @@ const override = returned('CatalogOverride', 'What is overridden for one instanc
   Node: "The node's name.",
   ServiceID: 'The instance. Empty for the node itself.',
   ServiceName: "The instance's service.",
+  WithTag:
+    'The tag by which the weights were set. An override with this field has no `Node`, and holds the weights for new instances.',
   'Weights?': about(weights, 'They replace the registered weights.'),
   Origins: 'Who set each part, by the name of its field.',
   AccessorID: 'The token. Empty without ACLs.',
@@ -57,6 +59,8 @@ const change = model(
         },
         'Replaces the registered weights.',
       ),
+      WithTag:
+        'A tag of the instance. `Weights` then also apply to instances of its service that register with this tag later.',
       Tags: texts(notes.Tags),
       Meta: labels(notes.Meta),
       Reason: 'Why you make the change.',
@@ -71,6 +75,7 @@ const selection = optional({
   node: "A node's name.",
   'service-id': "An instance's ID.",
   service: "A service's name.",
+  'with-tag': 'Only overrides whose weights were set by this tag.',
 })
 const needs = '`service:write` for an instance, and `node:write` for a node'
 

@@ -45,6 +45,8 @@ export interface OverrideSelection {
   readonly node?: string | undefined
   readonly serviceId?: string | undefined
   readonly service?: string | undefined
+  /** With `service`: only those whose weights were set by this tag. */
+  readonly withTag?: string | undefined
 }
 
 function consumersIn<T>(body: Buffer, headers: IncomingHttpHeaders): Consumers<T> {
@@ -126,10 +128,10 @@ export class Catalog extends Endpoints {
   }
 
   /** Only in Proconsul. */
-  overrides({ node, serviceId, service, ...options }: OverrideSelection & ReadOptions = {}): Read<
+  overrides({ node, serviceId, service, withTag, ...options }: OverrideSelection & ReadOptions = {}): Read<
     readonly Override[]
   > {
-    const query = { node, 'service-id': serviceId, service, ...options.query }
+    const query = { node, 'service-id': serviceId, service, 'with-tag': withTag, ...options.query }
     return this.read(path`/v1/catalog/overrides`, { ...options, query })
   }
 
@@ -147,11 +149,12 @@ export class Catalog extends Endpoints {
       node,
       serviceId,
       service,
+      withTag,
       parts,
     }: OverrideSelection & { readonly parts?: readonly [OverridePart, ...OverridePart[]] },
     options?: RequestOptions,
   ): Promise<boolean> {
-    const query = { node, 'service-id': serviceId, service, part: parts }
+    const query = { node, 'service-id': serviceId, service, 'with-tag': withTag, part: parts }
     return this.write('DELETE', path`/v1/catalog/override`, { options, query })
   }
 

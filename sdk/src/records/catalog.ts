@@ -355,6 +355,8 @@ export interface OverrideChange {
   readonly Maintenance?: string
   /** 0 means no traffic. */
   readonly Weights?: { readonly Passing: number; readonly Warning?: number }
+  /** A tag of the instance. `Weights` then also apply to instances of its service that register with this tag later. */
+  readonly WithTag?: string
   /** Added to the registered ones. `!tag` hides one. */
   readonly Tags?: readonly string[]
   /** Replaces registered values. An empty value hides its key. */
@@ -372,12 +374,16 @@ export interface OverrideOrigin {
   readonly Reason: string
   readonly SetAt: string
   readonly ExpiresAt?: string
+  /** The tag by which the weights were set. */
+  readonly WithTag?: string
 }
 
 export interface Override extends Pick<OverrideChange, 'Node' | 'Maintenance' | 'Tags' | 'Meta'> {
   /** Empty for a node, as is `ServiceName`. */
   readonly ServiceID: string
   readonly ServiceName: string
+  /** These are the weights for new instances with this tag. `Node` and `ServiceID` are then empty. */
+  readonly WithTag?: string
   readonly Weights?: Weights
   readonly Origins: { readonly [Part in Capitalize<OverridePart>]?: OverrideOrigin }
   /** When the instance or node left the catalog. */

@@ -11,7 +11,11 @@ const flagTable = {
   node: { kind: 'text', value: 'NAME', help: 'Node of the instance' },
   id: { kind: 'text', value: 'ID', help: 'ID of the instance, with -node' },
   name: { kind: 'text', value: 'NAME', help: 'All present instances of this service, instead of -id' },
-  'with-tag': { kind: 'text', value: 'TAG', help: 'With -name: only the instances with this tag' },
+  'with-tag': {
+    kind: 'text',
+    value: 'TAG',
+    help: 'With -name: only the instances with this tag; a weight also applies to later ones',
+  },
   weight: { kind: 'number', value: 'WEIGHT', help: 'Weight while passing, from 0 (no traffic) to 65535' },
   'warning-weight': {
     kind: 'number',
@@ -74,6 +78,10 @@ export const servicesOverride = agentCommand({
 
 export const overridePath = '/v1/catalog/override'
 
+/** Whether the flags mean every instance with the tag, including those that register later. */
+const isSelector = (flags: Flags): boolean =>
+  !!flags['with-tag'] && flags.node === undefined && flags.id === undefined
+
 /** Undefined if the flags set nothing. */
 function changeOf(flags: Flags): object | undefined {
   const { weight, 'warning-weight': warning, tag, meta, maintenance, reason, ttl } = flags
@@ -85,6 +93,7 @@ function changeOf(flags: Flags): object | undefined {
   return {
     Maintenance: maintenance,
     Weights: weight === undefined ? undefined : { Passing: weight, Warning: warning },
+    WithTag: isSelector(flags) && weight !== undefined ? flags['with-tag'] : undefined,
     Tags: tag,
     Meta: meta && Object.fromEntries(meta.map((pair) => splitPair('meta', pair))),
     Reason: reason,
@@ -96,6 +105,14 @@ type Target = Pick<CatalogService, 'Node' | 'ServiceID'>
 type Listed = Target & { readonly PeerName?: string }
 
 async function targetsOf(api: AgentApi, flags: Flags): Promise<readonly Target[]> {
+  const found = await instancesOf(api, flags)
+  if (found.length > 0) return found
+  throw new CliError(
+    `No instance of "${flags.name}" matches, or the token lacks node:read or service:read; 'proconsul catalog services -tags' lists what there is`,
+  )
+}
+
+async function instancesOf(api: AgentApi, flags: Flags): Promise<readonly Target[]> {
   const { node, id = '', name, 'with-tag': tag } = flags
   if (!name) return [{ Node: node ?? '', ServiceID: id }]
   const all = await api.get<readonly Listed[]>(`/v1/catalog/service/${encodeURIComponent(name)}`, { tag })
@@ -110,23 +127,28 @@ async function targetsOf(api: AgentApi, flags: Flags): Promise<readonly Target[]
       (node === undefined || Node.toLowerCase() === node.toLowerCase()) &&
       (flags.id === undefined || ServiceID === id),
   )
-  if (found.length > 0) return found.map(({ Node, ServiceID }) => ({ Node, ServiceID }))
-  throw new CliError(
-    `No instance of "${name}" matches, or the token lacks node:read or service:read; 'proconsul catalog services -tags' lists what there is`,
-  )
+  return found.map(({ Node, ServiceID }) => ({ Node, ServiceID }))
 }
 
 async function remove(api: AgentApi, flags: Flags): Promise<string> {
   const part = flags.remove === 'all' ? undefined : flags.remove
   if (part === '') throw new CliError('-remove needs "all", or some of maintenance,weights,tags,meta')
+  const ofTag = async () =>
+    (await instancesOf(api, flags)).map(({ Node, ServiceID }) => ({ node: Node, 'service-id': ServiceID }))
+  const removesWeights = part === undefined || /weights/i.test(part)
   const selections =
     flags['with-tag'] === undefined
       ? [{ node: flags.node, 'service-id': flags.id }]
-      : (await targetsOf(api, flags)).map(({ Node, ServiceID }) => ({ node: Node, 'service-id': ServiceID }))
+      : [
+          ...(await ofTag()),
+          ...(isSelector(flags) && removesWeights
+            ? [{ 'with-tag': flags['with-tag'], part: 'weights' }]
+            : []),
+        ]
   let isRemoved = false
   for (const selection of selections) {
     const { body } = await api.send('DELETE', overridePath, {
-      query: { ...selection, service: flags.name, part },
+      query: { service: flags.name, part, ...selection },
     })
     if (api.read<boolean>(body)) isRemoved = true
   }
@@ -144,8 +166,9 @@ async function list(api: AgentApi, { node, id, name, 'with-tag': tag }: Flags): 
   const seconds = (time = '-'): string => time.replace(/\.\d+Z$/, 'Z')
   const rows = all.flatMap((override) =>
     Object.entries(override.Origins).map(([part, origin]) => [
-      override.Node,
-      (override.ServiceID || '-') + (override.AbsentSince ? ' (absent)' : ''),
+      override.Node || '-',
+      (override.WithTag ? `tag ${override.WithTag}` : override.ServiceID || '-') +
+        (override.AbsentSince ? ' (absent)' : ''),
       override.ServiceName || '-',
       partText(override, part),
       origin.Description || origin.AccessorID || '-',

@@ -22,6 +22,8 @@ export interface OverrideRequest {
   readonly node: string
   readonly serviceId: string
   readonly parts: Parts
+  /** The tag by which the caller has chosen the instance for its weights, in lower case. Empty for none. */
+  readonly selectedBy: string
   readonly reason: string
   /** 0 if the parts do not expire. */
   readonly ttlMs: number
@@ -33,7 +35,7 @@ const tagCharactersMax = 255
 const ttlMs = { min: 1_000, max: 365 * 24 * 3_600_000 }
 
 const readOne = object({
-  ...each(text, 'Node', 'ServiceID', 'Reason'),
+  ...each(text, 'Node', 'ServiceID', 'Reason', 'WithTag'),
   Maintenance: optional(text),
   Weights: optional(object({ Passing: optional(small), Warning: optional(small) })),
   Tags: optional(list(text)),
@@ -76,13 +78,15 @@ function requestOf(body: Body): OverrideRequest {
     ...(Tags && { tags: Tags }),
     ...(Meta && { meta: Meta }),
   }
-  return { node, serviceId, parts: given, reason: Reason, ttlMs: TTL }
+  return { node, serviceId, parts: given, selectedBy: foldCase(body.WithTag), reason: Reason, ttlMs: TTL }
 }
 
 function partsFault(body: Body): string | undefined {
   const given = parts.map((part) => partNames[part]).filter((name) => body[name] !== undefined)
   if (given.length === 0) return 'it changes nothing; specify Maintenance, Weights, Tags or Meta'
   if (body.Weights && body.Weights.Passing === undefined) return 'Weights needs Passing, from 0 to 65535'
+  if (body.WithTag !== '' && !body.Weights)
+    return 'WithTag applies only to Weights; give them, or leave it out'
   const empty = given.find((name) => Object.keys(body[name] ?? {}).length === 0)
   if (empty) {
     return `${empty} is empty; give a value, leave it out, or remove it with DELETE /v1/catalog/override?part=${empty.toLowerCase()}`

@@ -1,10 +1,15 @@
-/** The leader removes parts whose TTL has expired, and overrides whose instance or node has been absent for too long. */
+/**
+ * The leader removes parts whose TTL has expired, and overrides whose instance or node has been absent for too long.
+ * A node's maintenance stays, because a host may be away for a repair for any time, and must not serve when it returns.
+ */
 import type { Registry } from '../../ports/registry.ts'
 import type { Tools } from '../../ports/tools.ts'
 import { Lifetimes, type WallClock } from '../../server/leader/lifetimes.ts'
 import type { LeaderTask } from '../../server/leader/task-loop.ts'
+import type { StateReader } from '../../state/reader.ts'
 import { nodeIdOf } from './following.ts'
 import { describe, partNames, parts, targetOf, type Origin, type OverrideRecord } from './record.ts'
+import { hasTag } from './selectors.ts'
 import { inPortions, isPresent, overrideTable, type OverrideChange } from './table.ts'
 
 /** How often the leader looks for instances that have gone or come back. */
@@ -26,7 +31,8 @@ export function dueChange(record: OverrideRecord, moment: ExpiryContext): Overri
   const { nowMs, retentionMs, leftMs, isPresent, nodeId = record.nodeId } = moment
   const { origins, absentSince = 0 } = record
   const about = { ...targetOf(record), cas: record.modifyIndex }
-  if (!isPresent && absentSince > 0 && leftMs({ expiresAt: absentSince + retentionMs }) <= 0)
+  const isOfNode = record.serviceName === ''
+  if (!isPresent && !isOfNode && absentSince > 0 && leftMs({ expiresAt: absentSince + retentionMs }) <= 0)
     return { ...about, remove: parts }
   const remove = parts.filter((part) => {
     const origin = origins[partNames[part]]
@@ -36,6 +42,16 @@ export function dueChange(record: OverrideRecord, moment: ExpiryContext): Overri
   return remove.length > 0 || since !== absentSince || nodeId !== record.nodeId
     ? { ...about, remove, absentSince: since }
     : undefined
+}
+
+/** A selector is present while an instance has its tag. */
+function hasTarget(state: StateReader, record: OverrideRecord): boolean {
+  const { serviceName, withTag } = record
+  if (withTag === undefined) return isPresent(state.catalog, record)
+  return state
+    .instances(serviceName)
+    .run()
+    .value.some(({ service }) => hasTag(service, withTag))
 }
 
 function untilExpiryMs(records: readonly OverrideRecord[], leftMs: ExpiryContext['leftMs']): number {
@@ -61,7 +77,7 @@ export function expireOverrides({ registry, log, clock }: ExpiryParts, retention
       nowMs: registry.nowMs(),
       retentionMs,
       leftMs,
-      isPresent: isPresent(state.catalog, record),
+      isPresent: hasTarget(state, record),
       nodeId: nodeIdOf(state, record.node),
     })
   return {

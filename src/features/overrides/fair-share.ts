@@ -22,7 +22,7 @@ export function isUrgent(state: StateReader, changes: readonly OverrideChange[])
   )
 }
 
-/** Returns removals that make room for these targets: overrides of absent instances, from the services that have the most. */
+/** Returns removals that make room for these targets: overrides of absent instances and nodes, from the services that have the most. */
 export function evictionsFor(
   state: StateReader,
   targets: readonly OverlayTarget[],
@@ -31,9 +31,11 @@ export function evictionsFor(
   const added = targets.filter((target) => !rows.get(keyOf(target))).length
   const excess = rows.size + added - overridesMax
   if (added === 0 || excess <= 0) return []
-  const absent = rows.all().filter((record) => record.serviceId !== '' && !isPresent(state.catalog, record))
+  const absent = rows
+    .all()
+    .filter((record) => record.withTag === undefined && !isPresent(state.catalog, record))
   const byService = [...Map.groupBy(absent, ({ serviceName }) => foldCase(serviceName)).values()]
-  // Each service keeps its last drains, because those instances may only be restarting.
+  // Each service keeps its last drains, because those instances may only be restarting. Nodes count as one service.
   const spare = (own: readonly OverrideRecord[]): readonly OverrideRecord[] => {
     const oldestFirst = own.toSorted((a, b) => a.modifyIndex - b.modifyIndex)
     const drains = oldestFirst.filter(({ maintenance }) => maintenance !== undefined)

@@ -5,7 +5,8 @@ import { refuseForeign } from '../../api/reading/read-options.ts'
 import { read, removeNothing, write, type RegistryContext } from '../../api/reading/registry-context.ts'
 import type { Rights } from '../../api/rights.ts'
 import { nodeNameIn } from '../../api/v1/catalog-rights.ts'
-import { failure } from '../../base/failure.ts'
+import { badRequest, failure } from '../../base/failure.ts'
+import { level11 } from '../../base/format-level.ts'
 import { encodeRows } from '../../consul-json/encode.ts'
 import type { ApiReply } from '../../ports/request.ts'
 import { authorFields } from '../../state/author.ts'
@@ -13,9 +14,19 @@ import type { OverlayTarget } from '../../state/catalog/overlay.ts'
 import type { Query, StateReader } from '../../state/reader.ts'
 import { foldCase } from '../../state/topics.ts'
 import { readOverrides, type OverrideRequest } from './body.ts'
-import { describe, override, parts, targetOf, type OverrideRecord, type Part } from './record.ts'
+import {
+  describe,
+  keyOf,
+  override,
+  partNames,
+  parts,
+  targetOf,
+  type OverrideRecord,
+  type Part,
+} from './record.ts'
 import { evictionsFor, isUrgent } from './fair-share.ts'
-import { changeOverrides, inPortions, overridesMax, overrideTable } from './table.ts'
+import { hasTag } from './selectors.ts'
+import { changeOverrides, inPortions, overridesMax, overrideTable, type OverrideChange } from './table.ts'
 import { sees, visibleOverrides } from './visibility.ts'
 
 export { replayChange } from '../../api/reading/registry-context.ts'
@@ -36,16 +47,19 @@ interface Selection {
   keep(this: void, record: OverrideRecord): boolean
 }
 
-/** Selects overrides by `?node`, `?service` and `?service-id`. */
+/** Selects overrides by `?node`, `?service`, `?service-id` and `?with-tag`. */
 function selectionOf(state: StateReader, { query }: Call): Selection {
   const [node, service] = [foldCase(query.first('node') ?? ''), foldCase(query.first('service') ?? '')]
   const id = query.first('service-id') ?? ''
+  const tag = foldCase(query.first('with-tag') ?? '')
   const table = state.table(overrideTable)
   return {
     query: node ? table.where('node', node) : service ? table.where('service', service) : table.all(),
-    form: JSON.stringify([service, id]),
-    keep: ({ serviceName, serviceId }) =>
-      (service === '' || foldCase(serviceName) === service) && (id === '' || serviceId === id),
+    form: JSON.stringify([service, id, tag]),
+    keep: ({ serviceName, serviceId, withTag, origins }) =>
+      (service === '' || foldCase(serviceName) === service) &&
+      (id === '' || serviceId === id) &&
+      (tag === '' || (withTag ?? origins[partNames.weights]?.withTag) === tag),
   }
 }
 
@@ -55,11 +69,23 @@ export async function setOverride(context: RegistryContext, call: Call): Promise
   await catchUp(context, call)
   const setAt = registry.nowMs()
   const author = authorFields(call.rights.author)
-  const changes = requests.map((request) => {
-    const { parts, reason, ttlMs } = request
+  // Servers of 0.11.0 know no selectors, so until then the weights apply only to the present instances.
+  const keepsSelectors = registry.state.formatLevel >= level11
+  const own = requests.map((request): OverrideChange => {
+    const { parts, reason, ttlMs, selectedBy } = request
     const origin = { ...author, reason, setAt, ...(ttlMs > 0 && { expiresAt: setAt + Math.round(ttlMs) }) }
-    return { ...writableTarget(registry.state, call.rights, request), set: { parts, origin } }
+    const target = writableTarget(registry.state, call.rights, request)
+    const service = registry.state.catalog.shownService(target.node, target.serviceId)
+    if (selectedBy !== '' && !(service && hasTag(service, selectedBy)))
+      throw badRequest(
+        `${describe(request)} does not have the tag ${JSON.stringify(selectedBy)}; leave WithTag out`,
+      )
+    return {
+      ...target,
+      set: { parts, origin, ...(keepsSelectors && selectedBy !== '' && { withTag: selectedBy }) },
+    }
   })
+  const changes = [...own, ...selectorsOf(own)]
   for (const command of inPortions(evictionsFor(registry.state, changes))) {
     await registry.write(command)
     context.log.warn('removed overrides of absent instances to make room', { count: command.changes.length })
@@ -70,6 +96,20 @@ export async function setOverride(context: RegistryContext, call: Call): Promise
     isUrgent: () => isUrgent(registry.state, changes),
   })
   return write(context, call.request, changeOverrides(changes, countMax), call.rights.author)
+}
+
+/** One for each service and tag, with the weights of its last change. */
+function selectorsOf(changes: readonly OverrideChange[]): readonly OverrideChange[] {
+  const selectors = changes.flatMap(({ serviceName, set }): OverrideChange | [] => {
+    if (set?.withTag === undefined || !set.parts.weights) return []
+    const {
+      withTag,
+      origin,
+      parts: { weights },
+    } = set
+    return { node: '', serviceId: '', serviceName, withTag, set: { parts: { weights }, origin } }
+  })
+  return [...new Map(selectors.map((each) => [keyOf(each), each])).values()]
 }
 
 /** A new leader must not treat an instance as absent just because it has not applied the registration yet. */
@@ -94,8 +134,8 @@ function writableTarget(state: StateReader, rights: Rights, request: OverrideReq
   })
 }
 
-function mayWrite(rights: Rights, { node, serviceId, serviceName }: OverlayTarget): boolean {
-  return serviceId === ''
+function mayWrite(rights: Rights, { node, serviceName }: OverlayTarget): boolean {
+  return serviceName === ''
     ? rights.allows('node', 'write', node)
     : rights.allows('service', 'write', serviceName)
 }
@@ -135,7 +175,7 @@ function removable(state: StateReader, call: Call): readonly OverrideRecord[] {
   )
   // A script with an unset variable must not remove more than it names.
   const isEmpty = (name: string): boolean => query.has(name) && !query.first(name)
-  if ((node === '' && service === '') || ['node', 'service', 'service-id'].some(isEmpty)) {
+  if ((node === '' && service === '') || ['node', 'service', 'service-id', 'with-tag'].some(isEmpty)) {
     throw failure('api.bad-request', {
       reason:
         'name what to remove: ?node=NAME, ?node=NAME&service-id=ID, or ?service=NAME for all its instances',

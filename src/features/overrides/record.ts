@@ -25,15 +25,20 @@ const origin = record({
   reason: field('Reason', text),
   setAt: field('SetAt', time),
   expiresAt: optional(field('ExpiresAt', time)),
+  /** Only for the weights of an instance: the tag whose selector they belong to. */
+  withTag: optional(field('WithTag', textOrNone)),
   /** The index of the log entry that set the part. */
   index: internal(count),
 })
 
 export const override = record({
+  /** Empty for a selector, as is the ID. */
   node: field('Node', text),
   /** Empty for the node itself, as is the service name. */
   serviceId: field('ServiceID', text),
   serviceName: field('ServiceName', text),
+  /** Makes this a selector: weights for the service's instances with this tag, in lower case. See selectors.ts. */
+  withTag: optional(field('WithTag', textOrNone)),
   /** The reason for the maintenance. */
   maintenance: optional(field('Maintenance', textOrNone)),
   weights: optional(field('Weights', orNil(weights))),
@@ -69,16 +74,26 @@ export type Parts = Pick<OverrideData, Part>
 
 export const parts = Object.keys(partNames) as readonly Part[]
 
+export interface Target extends OverlayTarget {
+  readonly withTag?: string | undefined
+}
+
 /** The key includes the service name, so a service that reuses an ID neither inherits nor replaces another's override. */
-export function keyOf({ node, serviceId, serviceName }: OverlayTarget): string {
-  return JSON.stringify([foldCase(node), serviceId, foldCase(serviceName)])
+export function keyOf({ node, serviceId, serviceName, withTag }: Target): string {
+  return JSON.stringify([foldCase(node), withTag ?? serviceId, foldCase(serviceName)])
 }
 
-export function targetOf({ node, serviceId, serviceName }: OverlayTarget): OverlayTarget {
-  return { node, serviceId, serviceName }
+export function targetOf({
+  node,
+  serviceId,
+  serviceName,
+  withTag,
+}: Target): OverlayTarget & { readonly withTag?: string } {
+  return { node, serviceId, serviceName, ...(withTag !== undefined && { withTag }) }
 }
 
-export function describe({ node, serviceId }: Pick<OverlayTarget, 'node' | 'serviceId'>): string {
+export function describe({ node, serviceId, withTag }: Omit<Target, 'serviceName'>): string {
+  if (withTag !== undefined) return `instances with the tag ${JSON.stringify(withTag)}`
   const onNode = `node ${JSON.stringify(node)}`
   return serviceId === '' ? onNode : `instance ${JSON.stringify(serviceId)} on ${onNode}`
 }

@@ -8,7 +8,7 @@ export const overrideSettings = featureSettings({
     retentionMs: setting('overrides.retention', {
       kind: 'duration',
       default: '72h',
-      help: "How long an override is retained after its instance or node has left the catalog; the leader's value applies",
+      help: "How long an override is retained after its instance has left the catalog; the leader's value applies",
       example: '"168h"',
     }),
   },

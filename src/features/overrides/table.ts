@@ -5,13 +5,15 @@ import { table, type CommandDeclaration, type StateView, type Table } from '../.
 import { foldCase } from '../../state/topics.ts'
 import { followInstance, followNode, nodeIdOf } from './following.ts'
 import { copyHostDrain } from './host-drains.ts'
+import { followSelectors } from './selectors.ts'
 import { overlayOf } from './overlay.ts'
 import { keyOf, override, partNames, parts, targetOf } from './record.ts'
-import type { Origin, OverrideData, OverrideRecord, Part, Parts } from './record.ts'
+import type { Origin, OverrideData, OverrideRecord, Part, Parts, Target } from './record.ts'
 
 /** Parts that the change does not name are left unchanged. */
-export interface OverrideChange extends OverlayTarget {
-  readonly set?: { readonly parts: Parts; readonly origin: Omit<Origin, 'index'> }
+export interface OverrideChange extends Target {
+  /** `withTag`: the weights are those of that tag's selector. */
+  readonly set?: { readonly parts: Parts; readonly origin: Omit<Origin, 'index'>; readonly withTag?: string }
   readonly remove?: readonly Part[]
   /** 0 if the instance or node is back. */
   readonly absentSince?: number
@@ -80,26 +82,29 @@ const command: CommandDeclaration<ChangeOverridesCommand> = {
   mayUseReserve: ({ changes }) => changes.every(({ set }) => !set?.parts.tags && !set?.parts.meta),
 }
 
-export const overrideTable: Table<OverrideRecord, never, 'node' | 'service' | 'nodeId'> = table({
+export const overrideTable: Table<OverrideRecord, never, 'node' | 'service' | 'nodeId' | 'selector'> = table({
   name: 'override',
   record: override,
   key: keyOf,
-  label: ({ node, serviceId }) => (serviceId === '' ? node : `${node}/${serviceId}`),
+  label: ({ node, serviceId, serviceName, withTag }) =>
+    withTag === undefined ? (serviceId === '' ? node : `${node}/${serviceId}`) : `${withTag}.${serviceName}`,
   groups: {
-    node: ({ node }) => foldCase(node),
+    node: ({ node }) => foldCase(node) || undefined,
     service: ({ serviceName }) => foldCase(serviceName) || undefined,
     nodeId: ({ nodeId }) => nodeId,
+    selector: ({ serviceName, withTag }) => (withTag === undefined ? undefined : foldCase(serviceName)),
   },
   command: [command],
   snapshotKind: 73,
   consul: 'none',
   decodedAs: 'Override',
-  overlay: overlayOf,
+  overlay: (record) => (record.withTag === undefined ? overlayOf(record) : undefined),
+  onInstanceChange: (mark, state) => followSelectors(state.rows(overrideTable), mark, state, overridesMax),
   onNodeChange: (node, state, index) => followNode(state.rows(overrideTable), node, state, index),
   ofHosts: {
     nodesIn: (written) =>
       written.type === 'change-overrides'
-        ? written.changes.flatMap(({ node, serviceId }) => (serviceId === '' ? node : []))
+        ? written.changes.flatMap(({ node, serviceId }) => (serviceId === '' && node !== '' ? node : []))
         : [],
     copy: (node, root, state, index) =>
       copyHostDrain(
@@ -145,7 +150,8 @@ function changed(
   for (const part of parts) {
     const name = partNames[part]
     const isSet = set?.parts[part] !== undefined
-    const origin = isSet ? { ...set.origin, index } : before?.origins[name]
+    const ofSelector = part === 'weights' && set?.withTag !== undefined && { withTag: set.withTag }
+    const origin = isSet ? { ...set.origin, ...ofSelector, index } : before?.origins[name]
     if (!origin || remove.includes(part)) continue
     values[part] = isSet ? set.parts[part] : before?.[part]
     origins[name] = origin

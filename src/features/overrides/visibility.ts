@@ -13,7 +13,8 @@ import type { OverlayTarget } from '../../state/catalog/overlay.ts'
 import type { OverrideRecord } from './record.ts'
 
 export function sees(authorizer: Authorizer, { node, serviceName }: OverlayTarget): boolean {
-  return seesNode(authorizer, node) && seesService(authorizer, serviceName)
+  // A selector has no node.
+  return (node === '' || seesNode(authorizer, node)) && seesService(authorizer, serviceName)
 }
 
 function withoutDescriptions(record: OverrideRecord): OverrideRecord {

@@ -199,7 +199,7 @@ type Declaration<Row, Unique extends string, Group extends string> = Writes<Row>
    */
   readonly onInstanceChange?: (mark: InstanceMark, state: StateWriter) => void
   /** Changes how readers see a node or an instance. The key of a record must determine its target, and no two may share one. */
-  readonly overlay?: (record: Row) => Overlay
+  readonly overlay?: (record: Row) => Overlay | undefined
   /** Runs before `onInstanceChange` for each node that a log entry added, changed or removed, or whose own checks it changed. */
   readonly onNodeChange?: (node: string, state: StateWriter, index: number) => void
   /** For records of `default` that apply to a host in all of its namespaces. */

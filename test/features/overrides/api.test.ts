@@ -95,7 +95,7 @@ test('weight 0 reaches the DNS of a client agent', async () => {
   const { ask } = await world()
   await ask(put, { ...web, Weights: { Passing: 0 } })
   const [first] = readInstances((await ask('GET /v1/health/service/web')).json)
-  expect(first?.service.weights).toEqual({ passing: 0, warning: 0 })
+  expect(first?.service.weights).toEqual({ passing: 0, warning: 0, isOverridden: true })
 })
 
 test('an agent that compares its node sees what is registered', async () => {

@@ -265,3 +265,26 @@ test('an override expires when its instance has been gone for the whole time, wh
   expect(registry.nowMs() - since).toBeLessThan(700_000)
   stop()
 })
+
+test("a node's maintenance outlasts any absence, and a selector only its last instance's", async () => {
+  const { registry, clock, elect } = leader(600_000)
+  const rows = () => registry.state.table(overrideTable).rows().all()
+  const selector = (withTag: string): OverrideChange => ({
+    ...setting({ ...web, node: '', serviceId: '' }, { weights }),
+    withTag,
+  })
+  const stop = elect()
+  const service = aService({ tags: ['v1'] })
+  registry.apply({
+    type: 'register',
+    node: aNode({ id: '', name: 'other' }),
+    skipNodeUpdate: false,
+    service,
+    checks: [],
+  })
+  registry.apply(changeOverrides([setting(host, { maintenance: 'repair' }), selector('v1'), selector('v2')]))
+  registry.apply({ type: 'deregister', node: 'host-1', serviceId: '', checkId: '' })
+  await clock.advanceUntil(() => clock.nowMs() > 1_800_000, 10_000)
+  expect(rows().map(({ withTag, maintenance }) => withTag ?? maintenance)).toEqual(['v1', 'repair'])
+  stop()
+})
