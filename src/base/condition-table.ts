@@ -29,7 +29,7 @@ const notice = ofSeverity('notice')
 export const conditionTable = {
   // Agents
   'catalog-refuses': action(
-    "The catalog rejects the agent's token, or the token of one of its services. Anything that no valid token can write keeps its last health status and triggers no notifications",
+    "The catalog rejects the agent's token, or the token of one of its services. Of what no valid token can write, only failures reach the catalog",
     'Give the agent a new token, or register the service with one',
   ),
   'registration-refused': action(
@@ -37,7 +37,7 @@ export const conditionTable = {
     'Register the service with a token that has `service:write`',
   ),
   'health-outdated': action(
-    "For 30 s, the catalog has rejected a client agent's token, or the agent has reached the servers only by gossip. Its node keeps its last health status and still receives traffic",
+    "For 30 s, the catalog has rejected a client agent's token, or the agent has reached the servers only by gossip. Its failed instances lose their traffic, but no other change reaches the catalog",
     "Check that agent's log. Give it a token, or check its certificate and its connection to the server port (8300)",
     { followsOutage: true },
   ),

@@ -1,5 +1,6 @@
 /** Phase 5: the services and checks of this host in all namespaces, their syncs, and the features that use them. */
 import { Departure } from '../agent/departure.ts'
+import { announceUnwritten } from '../agent/membership/announce-unwritten.ts'
 import { announceOutdatedHealth } from '../agent/membership/outdated-health.ts'
 import { ConditionReporter } from '../agent/telemetry/condition-reporter.ts'
 import { defaultNamespace } from '../base/rules/namespace.ts'
@@ -72,6 +73,7 @@ export async function startLocalServices(parts: Parts, shutdown: Shutdown): Prom
     { local, locals, pool, catalog, tokens: features.tokens, callers: role.control?.callers },
     shutdown,
   )
+  shutdown.push(announceUnwritten({ pool, clock, outInstances: () => locals.unwritten() }))
   const departure = new Departure({ server: role.server, pools: gossip.pools, local: locals }, config)
   return { locals, probe, views, formerDefault, used, departure }
 }

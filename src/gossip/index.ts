@@ -21,6 +21,7 @@ export type {
   UserEvent,
 } from './ports.ts'
 export { shortJoinTag } from './ports.ts'
+export { roomForTag } from './core/admission.ts'
 export { restartGraceMs } from './core/restart.ts'
 export { addressFilter } from './driver/address-filter.ts'
 export { smallPoolMax } from './core/scaling.ts'

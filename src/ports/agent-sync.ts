@@ -25,7 +25,7 @@ export const processHeader = 'x-proconsul-process'
  */
 export const listedInHeader = 'X-Proconsul-Listed-In'
 
-/** Whether a node's instances receive traffic. `unlisted`: the catalog has none. */
+/** Whether a node's instances receive traffic. `failed`: at least some wait for a confirmation. `unlisted`: the catalog has none. */
 export type NodeStanding = 'serving' | 'failed' | 'unlisted'
 
 export interface TicketRequest {
@@ -49,6 +49,8 @@ export interface IssuedTicket {
 export interface Inventory {
   readonly serviceIds: readonly string[]
   readonly checkIds: readonly string[]
+  /** The services that this process has yet to sync. After a return, they stay out of service. */
+  readonly unconfirmedIds?: readonly string[]
   /** The agent has started with an empty data directory. */
   readonly hasLostData: boolean
 }

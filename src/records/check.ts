@@ -104,6 +104,8 @@ const method = {
   definition: field('Definition', definition),
   /** Only for `serfHealth` of a restored Consul agent, until an agent of ours takes over its node. */
   isFromConsul: optional(internal(flag)),
+  /** Only for a failed `serfHealth`: the gossip tag `process` of the agent that fell silent. */
+  process: optional(internal(text)),
   /** As for a service. */
   isOwned: optional(internal(flag)),
   asSent,

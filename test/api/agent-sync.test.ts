@@ -111,7 +111,7 @@ test.each([true, false])('the leader gets the inventory as it was sent (%#)', as
     taken.push(each),
     { ticket, hasRemoved: false }
   )
-  const inventory = { serviceIds: ['web'], checkIds: ['disk'], hasLostData }
+  const inventory = { serviceIds: ['web'], checkIds: ['disk'], unconfirmedIds: ['web'], hasLostData }
   await agent.sendInventory(inventory, ticket)
   expect(taken).toEqual([inventory])
 })

@@ -30,6 +30,12 @@ export const mutations: Readonly<Record<string, Mutation>> = {
     replace: `if (this.#inFlight.size > 1) return undefined`,
     effect: 'A write of the sync can be overtaken by the next pass. An assertion stops the agent.',
   },
+  'failure-not-announced': {
+    file: 'src/agent/membership/announce-unwritten.ts',
+    find: `encodeUnwritten(lasting, lengthMax))`,
+    replace: `undefined)`,
+    effect: 'A dead instance stays in DNS while its agent cannot reach the server port.',
+  },
   'server-stops-before-handover': {
     file: 'src/server/raft-group/orderly-stop.ts',
     find: `  if (mayWait) await voteWhileUseful(parts, leaves)\n`,

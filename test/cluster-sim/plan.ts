@@ -1,6 +1,7 @@
 /** What a seed decides before its run: the settings, a few kinds of operations, and the steps. */
 import { Dice } from '../model/run/dice.ts'
 import { testBusyServers, testLargePools, testNamespace, testPeering } from '../support/test-namespace.ts'
+import { firewallOperations } from './operations/firewall.ts'
 import { operations, type OperationName, type Parameters } from './operations/operations.ts'
 import { releaseOperations } from './operations/releases.ts'
 import { slowLinkOperations } from './operations/slow-link.ts'
@@ -17,7 +18,7 @@ export interface Plan {
 }
 
 /** These are drawn after all others, so that seeds keep their steps. */
-const drawnLast = { ...releaseOperations, ...slowLinkOperations }
+const drawnLast = { ...releaseOperations, ...slowLinkOperations, ...firewallOperations }
 const names = Object.keys(operations).filter((name) => !(name in drawnLast)) as OperationName[]
 const [faults, routines] = [true, false].map((isFault) =>
   names.filter((name) => operations[name].isFault === isFault),
@@ -53,6 +54,7 @@ export function planOf(seed: number, receipts?: number): Plan {
   if (settings.oldRelease !== 'none')
     for (const type of ['downgrade', 'finish-upgrade'] as const) mayAdd(type)
   if (settings.servers > 1 && dice.chance(0.4)) mayAdd('slow-link')
+  if (dice.chance(0.4)) mayAdd('block-server-port')
   const plan = inNamespace(
     { seed, settings, steps: steps.toSorted((a, b) => a.atMs - b.atMs) },
     testNamespace,

@@ -1,5 +1,5 @@
 /**
- * Lets servers report client agents that cannot write to the catalog. Their instances keep their health status, because an expired
+ * Lets servers report client agents that cannot write to the catalog. Their healthy instances keep their traffic, because an expired
  * token must not cause an outage. A gossip tag works where a report to the leader does not: when the link fails.
  */
 import type { Clock } from '../../base/clock.ts'
@@ -81,6 +81,6 @@ export function outdatedHealth(
   })
   if (groups.length === 0) return []
   const problem = `the catalog may show a stale health status for ${groups.join(' and for ')}`
-  const message = `${problem}, so failures there can go unnoticed; see the logs of those agents`
+  const message = `${problem}, because only failures still reach it; see the logs of those agents`
   return [{ code: 'health-outdated', message, affected: [...byNode.keys()].toSorted() }]
 }

@@ -12,7 +12,7 @@ import { nodeNameIn } from './catalog-rights.ts'
 const lenient = { unknown: 'ignored' } as const
 const readTicketRequest = object({ Node: text, ID: text, IsStart: flag, WantsReads: flag }, lenient)
 const readInventory = object(
-  { Node: text, ServiceIDs: list(text), CheckIDs: list(text), HasLostData: flag },
+  { Node: text, ServiceIDs: list(text), CheckIDs: list(text), UnconfirmedIDs: list(text), HasLostData: flag },
   lenient,
 )
 
@@ -70,8 +70,13 @@ async function readsOf(
 
 export async function takeInventory(context: RegistryContext, call: Call): Promise<ApiReply> {
   const used = agentHeader(call, ticketHeader)
-  const { Node: node, ServiceIDs, CheckIDs, HasLostData } = decodeBody(call.request.body, readInventory)
-  const inventory = { serviceIds: ServiceIDs, checkIds: CheckIDs, hasLostData: HasLostData }
+  const { Node: node, ...body } = decodeBody(call.request.body, readInventory)
+  const inventory = {
+    serviceIds: body.ServiceIDs,
+    checkIds: body.CheckIDs,
+    unconfirmedIds: body.UnconfirmedIDs,
+    hasLostData: body.HasLostData,
+  }
   const { ticket, hasRemoved } = await context.registry.agentSync.takeInventory(
     node,
     used,

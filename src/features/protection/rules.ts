@@ -1,5 +1,6 @@
 /** The rules of docs/protection.md, numbered as they are there. Pure: they run inside log entries. */
 import { isMaintenanceId } from '../../base/rules/check-ids.ts'
+import { markKindOf } from '../../base/rules/marks.ts'
 import type { ServiceInstance } from '../../state/index.ts'
 import { sameContent } from '../../state/tables/same-content.ts'
 import { earliest, forget, recentOf, setPhase, store, update, type Entry, type Recent } from './counts.ts'
@@ -63,7 +64,9 @@ function nextRecent(
   }
   if (!before || before.failedAt > 0) return before
   // Checks begin as critical, and a client may add them after the service. Such a check has never passed.
-  if (critical.every(({ createIndex }) => createIndex === index)) return undefined
+  // The leader's mark for an announced failure is new too, but stands for a check that has passed.
+  if (critical.every((check) => check.createIndex === index && markKindOf(check) !== 'failed'))
+    return undefined
   const now = { hasFailedWhileNew: course.newSince > 0, isWarning: false, passedUntil }
   return { ...recentOf(instance), failedAt: index, course: { ...course, ...now } }
 }

@@ -104,6 +104,12 @@ export function newPeer(
   }
 }
 
+/** How many bytes the value of this tag may have, beside the others. */
+export function roomForTag(tags: Tags, name: string): number {
+  // A long value needs two more bytes for its length.
+  return tagBytesMax - encodeTags({ ...tags, [name]: '' }).length - 2
+}
+
 export function refuseLongTags(tags: Tags): void {
   const { length } = encodeTags(tags)
   if (length > tagBytesMax) throw failure('gossip.tags-too-long', { bytes: length, bytesMax: tagBytesMax })

@@ -6,6 +6,7 @@ import type { Stop } from '../../base/stop.ts'
 import { invariant } from '../../base/invariant.ts'
 import { openLocal, startHost, type Host, type HostParts } from '../../agent/host.ts'
 import type { LocalServices } from '../../agent/local/local-services.ts'
+import type { OutInstances } from '../../agent/local/sync/core/unwritten.ts'
 import { failure } from '../../base/failure.ts'
 import { Listeners } from '../../base/listeners.ts'
 import { defaultNamespace, namespacesMax } from '../../base/rules/namespace.ts'
@@ -94,6 +95,12 @@ export class LocalNamespaces {
   /** With `default`. */
   all(): readonly LocalServices[] {
     return [defaultNamespace, ...this.names()].flatMap((name) => this.get(name) ?? [])
+  }
+
+  /** By namespace, the instances that are out of service, while its catalog may not know. */
+  unwritten(): ReadonlyMap<string, OutInstances> {
+    const names = [defaultNamespace, ...this.names()]
+    return new Map(names.map((name) => [name, this.get(name)?.catalogSync.unwritten() ?? new Map()]))
   }
 
   get(name: string): LocalServices | undefined {

@@ -3,6 +3,7 @@
  * and for servers the service `consul`. Pure.
  */
 import { isFailure } from '../../base/failure.ts'
+import { level11 } from '../../base/format-level.ts'
 import type {
   CheckRecord,
   Command,
@@ -14,6 +15,7 @@ import type {
   StateReader,
 } from '../../state/index.ts'
 import type { PoolMember } from '../../gossip/index.ts'
+import { processTag } from '../../agent/membership/sync-requests.ts'
 import { serverOf } from '../../agent/membership/tags.ts'
 import { healthCheck, serfHealth } from '../../state/catalog/serf-health.ts'
 
@@ -59,7 +61,7 @@ export function catalogCommand(state: StateReader, member: PoolMember): Command 
     case 'leaving':
       return aliveCommand(state, member, known?.node)
     case 'failed':
-      return known ? failedCommand(state, known.node) : undefined
+      return known ? failedCommand(state, known.node, member.tags[processTag]) : undefined
     case 'left':
       return known && isRevived(state, known.node, member)
         ? removeNode(known.node.name)
@@ -72,15 +74,6 @@ function isRevived(state: StateReader, { name, address, meta }: NodeRecord, memb
   const isMonitored = meta?.['external-node'] === 'true' || meta?.['cluster-services'] === 'true'
   // A node without an address stays: an operator may have replaced the agent with direct registrations.
   return address === member.host && !isMonitored && !healthOf(state, name)
-}
-
-/** Data of 0.6.0 may have checks with which its leader held back unconfirmed instances. Nothing else would remove them. */
-export function leftoverMarks(state: StateReader, node: string): readonly Command[] {
-  const marks = state
-    .registeredChecks(node)
-    .run()
-    .value.filter(({ id, serviceId }) => id === `_unconfirmed:${serviceId}`)
-  return marks.map(({ id }) => ({ type: 'deregister', node, serviceId: '', checkId: id }))
 }
 
 /**
@@ -145,14 +138,15 @@ function aliveCommand(
   }
 }
 
-function failedCommand(state: StateReader, known: NodeRecord): Command | undefined {
+/** `process` is stored, so that any later leader can tell whether the same one returns. */
+function failedCommand(state: StateReader, known: NodeRecord, process?: string): Command | undefined {
   if (healthIs(state, known.name, 'critical')) return undefined
   return {
     type: 'register',
     node: known,
     skipNodeUpdate: true,
     service: undefined,
-    checks: [healthCheck(false)],
+    checks: [{ ...healthCheck(false), ...(process && state.formatLevel >= level11 && { process }) }],
   }
 }
 

@@ -6,6 +6,7 @@
  * instance that a restore has revived, which would then stay healthy for good. So the leader, which sees
  * everything, removes what the agent *owns* and no longer lists. An agent owns what it has written or listed.
  */
+import { markKindOf } from '../../base/rules/marks.ts'
 import { wiped, type Inventory, type NodeStanding } from '../../ports/agent-sync.ts'
 import { serfHealth } from '../../state/catalog/serf-health.ts'
 import type { Command, ServiceRecord, StateReader } from '../../state/index.ts'
@@ -16,11 +17,19 @@ export function instancesOn(state: StateReader, node: string): readonly ServiceR
   return services.filter(({ id }) => id !== 'consul')
 }
 
-/**
- * Whether the node's instances get traffic. The check `serfHealth` is critical once gossip has lost the node.
- */
+/** Whether gossip has lost the node, and it has not returned yet. */
+export const isFailed = (state: StateReader, node: string): boolean =>
+  state.catalog.check(node, serfHealth)?.status === 'critical'
+
+/** The IDs of the instances that have not returned with their node. */
+export function unconfirmedOn(state: StateReader, node: string): readonly string[] {
+  const checks = state.registeredChecks(node).run().value
+  return checks.flatMap((check) => (markKindOf(check) === 'unconfirmed' ? check.serviceId : []))
+}
+
+/** Whether the node's instances get traffic. */
 export function standingOf(state: StateReader, node: string): NodeStanding {
-  if (state.catalog.check(node, serfHealth)?.status === 'critical') return 'failed'
+  if (isFailed(state, node) || unconfirmedOn(state, node).length > 0) return 'failed'
   return instancesOn(state, node).length > 0 ? 'serving' : 'unlisted'
 }
 
@@ -36,22 +45,22 @@ export function inventoryCommands(
   { serviceIds, checkIds, hasLostData }: Inventory,
   { isReplaced }: { readonly isReplaced: boolean },
 ): readonly Command[] {
-  const isFailed = standingOf(state, node) === 'failed'
+  const hasFailed = isFailed(state, node)
   // Nothing of a reinstalled host's predecessor runs any more. An empty data directory alone does not prove
   // that, because it also follows a move from Consul.
-  const isReinstalled = isReplaced || (isFailed && hasLostData)
+  const isReinstalled = isReplaced || (hasFailed && hasLostData)
   const services = sortOut(instancesOn(state, node), new Set(serviceIds), isReinstalled)
   const gone = new Set(services.stale)
   const stored = state.registeredChecks(node).run().value
   const checks = sortOut(
-    // `serfHealth` belongs to the leader, and a removed service takes its checks with it.
-    stored.filter(({ id, serviceId }) => id !== serfHealth && !gone.has(serviceId)),
+    // `serfHealth` and the marks belong to the leader, and a removed service takes its checks with it.
+    stored.filter((check) => check.id !== serfHealth && !markKindOf(check) && !gone.has(check.serviceId)),
     new Set(checkIds),
     isReinstalled,
   )
   // Instances that were lost with the data directory should count as failed. The history infers that if their
   // node has failed. Otherwise they would appear to have stopped normally, so the removal says why.
-  const needsCause = (hasLostData || isReplaced) && !isFailed
+  const needsCause = (hasLostData || isReplaced) && !hasFailed
   const removal = needsCause
     ? ({ type: 'deregister-with-cause', ending: wiped } as const)
     : ({ type: 'deregister' } as const)

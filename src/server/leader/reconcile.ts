@@ -2,6 +2,7 @@
 import type { Clock } from '../../base/clock.ts'
 import type { Listeners } from '../../base/listeners.ts'
 import type { Logger } from '../../base/logger.ts'
+import { defaultNamespace } from '../../base/rules/namespace.ts'
 import { TimeSlice } from '../../base/steps.ts'
 import { stopAll, type Stop } from '../../base/stop.ts'
 import type { GossipPool, MemberEvent, PoolMember } from '../../gossip/index.ts'
@@ -11,15 +12,9 @@ import type { SyncRequestPacer } from '../../agent/membership/sync-request-pacer
 import { processTag, SyncRequests } from '../../agent/membership/sync-requests.ts'
 import { releaseTag, serverOf } from '../../agent/membership/tags.ts'
 import type { Autopilot } from '../raft-group/autopilot.ts'
-import {
-  absentCommand,
-  catalogCommand,
-  leftoverMarks,
-  quotaAsRefusal,
-  releaseName,
-  serfHealth,
-} from './catalog-member.ts'
+import { absentCommand, catalogCommand, quotaAsRefusal, releaseName, serfHealth } from './catalog-member.ts'
 import { isFounded } from './founding.ts'
+import { markCommands } from './marks.ts'
 import { fullPassMs, type Job, type Pass } from './passes.ts'
 import { ReturningNodes } from './returning-nodes.ts'
 import { MemberIndex } from './member-index.ts'
@@ -112,7 +107,7 @@ export class CatalogReconciler implements Job {
     })
     return stopAll([
       unwatch,
-      this.#parts.registry.agentSync.inventories.add((node) => this.#returning.confirm(node)),
+      this.#parts.registry.agentSync.inventories.add((node, ids) => this.#returning.confirm(node, ids)),
       this.#parts.registry.agentSync.issued.add((node) => this.#starting.endWait(node)),
       // The member's turn will find nothing to write, and so ask for no sync.
       this.#parts.registry.agentSync.addedEarly.add((node) => {
@@ -218,9 +213,18 @@ export class CatalogReconciler implements Job {
     if (isAlive) registry.agentSync.noteNodeId(name, member.tags['id'] ?? '')
     const release = member && releaseName(registry.state, member)
     if (release) await registry.write(release)
-    const returnState = member && this.#returning.review(member, () => this.#onReturn(member, isNewProcess))
-    if (returnState === 'waiting') return
-    for (const removal of isAlive ? leftoverMarks(registry.state, name) : []) await registry.write(removal)
+    if (!isAlive) this.#returning.forget(name)
+    const review = isAlive
+      ? this.#returning.review(member, () => this.#onReturn(member, isNewProcess))
+      : undefined
+    if (review?.returns === 'not-yet') return
+    if (member && review) {
+      // The marks come first, or the node's return would give their instances traffic.
+      const isMarked = await this.#mark(member, review.unconfirmed)
+      if (!isMarked) return this.#retryLater(name)
+      // A confirmation may have been lost with an earlier leader, or have come before gossip knew its process.
+      if (review.unconfirmed.length > 0 && (pass.isFull || isNewProcess)) this.#requestSync(member)
+    }
     const isReaped = this.#reaped.delete(name)
     if (!member && !isReaped && pass.isStarting()) return
     if (!member && !isReaped && this.#isExpected(name)) return this.#retryLater(name)
@@ -237,7 +241,7 @@ export class CatalogReconciler implements Job {
       // After a restore, gossip may not know a node yet. It becomes critical, and is removed only later.
       const status = member?.status ?? (gone ? 'reaped' : 'absent')
       log.info('updated a member in the catalog', { member: name, status })
-      if (member && returnState !== 'confirmed') {
+      if (member && review?.returns !== 'with-sync') {
         // A new address or ID is written with the metadata that was stored. If the agent's own write was just
         // ahead in the log, that is undone, and only another sync repairs it.
         const mayHaveUndone = command.type === 'register' && !command.skipNodeUpdate
@@ -246,6 +250,23 @@ export class CatalogReconciler implements Job {
       }
       if (twin) this.#displaced.add(twin.name)
     }
+  }
+
+  /** False if a mark was refused, as when its instance has just been removed. */
+  async #mark(member: PoolMember, unconfirmed: readonly string[]): Promise<boolean> {
+    const { registry, log } = this.#parts
+    const namespace = registry.namespace ?? defaultNamespace
+    const { additions, removals } = markCommands(registry.state, member, { namespace, unconfirmed })
+    for (const command of additions) {
+      const { result } = await registry.write(command).catch(quotaAsRefusal)
+      if (!('refused' in result)) continue
+      log.warn('could not take instances out of service', { member: member.name, reason: result.refused })
+      return false
+    }
+    await Promise.all(removals.map((command) => registry.write(command)))
+    if (additions.length > 0)
+      log.info('took instances out of service that their agent has not synced', { member: member.name })
+    return true
   }
 
   /** The node stays failed until an inventory arrives, of a sync that began after gossip saw the agent again. */

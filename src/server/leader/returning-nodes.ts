@@ -1,70 +1,105 @@
-/** Gossip only shows that an agent is back. Its node stays failed until the agent has synced, and sent its inventory. */
+/**
+ * Gossip only shows that an agent is back, and not that its applications are. So the instances of a failed node
+ * stay out of service until the agent has confirmed them.
+ *
+ * Usually its inventory confirms all at once, so the node simply stays failed until then. If none comes, the node
+ * returns without it, for the sake of its locks and of the instances that others have registered. The agent's
+ * own instances then get the mark `unconfirmed`, which only a sync removes. The process from before the failure
+ * needs no sync, because it announces by gossip what has failed meanwhile.
+ */
 import { processTag } from '../../agent/membership/sync-requests.ts'
+import { formatTag } from '../../agent/membership/tags.ts'
 import type { Clock } from '../../base/clock.ts'
+import { level11 } from '../../base/format-level.ts'
 import type { Stop } from '../../base/stop.ts'
 import type { PoolMember } from '../../gossip/index.ts'
+import { serfHealth } from '../../state/catalog/serf-health.ts'
 import type { StateReader } from '../../state/index.ts'
-import { instancesOn, standingOf } from './inventory.ts'
+import { instancesOn, isFailed, unconfirmedOn } from './inventory.ts'
 
 interface Parts {
   readonly clock: Clock
   readonly state: StateReader
-  /** A wait has ended. */
+  /** A wait has ended, or instances were confirmed. */
   readonly onDue: (name: string) => void
 }
 
-/** `unconfirmed`: the node has no inventory to wait for, or has waited long enough. */
-export type ReturnState = 'waiting' | 'confirmed' | 'unconfirmed'
+export interface Review {
+  /** `without-sync`: the node has no inventory to wait for, or has waited long enough. */
+  readonly returns: 'not-yet' | 'with-sync' | 'without-sync'
+  /** The IDs of the instances that must stay out of service. */
+  readonly unconfirmed: readonly string[]
+}
 
-/** An agent that gossip sees, but that cannot reach the servers, must not lose its traffic. */
-const timeoutMs = 15_000
+/** How long the whole node waits for an inventory. */
+const waitMs = 15_000
 
 export class ReturningNodes {
   readonly #parts: Parts
-  readonly #waits = new Map<string, { state: ReturnState; readonly cancelTimer: Stop }>()
+  readonly #waits = new Map<string, { isOver: boolean; readonly cancelTimer: Stop }>()
+  /** What each node's last inventory has confirmed, until its next review. */
+  readonly #confirmed = new Map<string, ReadonlySet<string>>()
 
   constructor(parts: Parts) {
     this.#parts = parts
   }
 
   /**
-   * Call for a member in any status, before its health is written. The end of a wait is reported once.
+   * Call for a live member, before its health is written. The end of a wait is reported once.
    * `onReturn` runs if a wait begins.
    */
-  review(member: PoolMember, onReturn: () => void): ReturnState {
-    const { clock, state } = this.#parts
-    const { name, status, tags } = member
-    const isAlive = status === 'alive' || status === 'leaving'
-    const isReturning = isAlive && processTag in tags && standingOf(state, name) === 'failed'
-    const wait = this.#waits.get(name)
-    if (isReturning && !wait && instancesOn(state, name).length > 0) {
-      const cancelTimer = clock.after(timeoutMs, () => this.#end(name, 'unconfirmed'))
-      this.#waits.set(name, { state: 'waiting', cancelTimer })
+  review(member: PoolMember, onReturn: () => void): Review {
+    const { state } = this.#parts
+    const { name, tags } = member
+    const isReturning = processTag in tags && isFailed(state, name) && instancesOn(state, name).length > 0
+    if (isReturning && !this.#waits.has(name)) {
+      this.#beginWait(name)
       onReturn()
-      return 'waiting'
     }
-    const result = isReturning && wait ? wait.state : 'unconfirmed'
-    if (result !== 'waiting') this.forget(name)
-    return result
+    const confirmed = this.#confirmed.get(name)
+    if (isReturning && !confirmed && !this.#waits.get(name)?.isOver)
+      return { returns: 'not-yet', unconfirmed: [] }
+    this.forget(name)
+    return {
+      returns: isReturning && confirmed ? 'with-sync' : 'without-sync',
+      unconfirmed: this.#doubted(member, isReturning).filter((id) => !confirmed?.has(id)),
+    }
   }
 
-  confirm(name: string): void {
-    this.#end(name, 'confirmed')
+  confirm(name: string, serviceIds: ReadonlySet<string>): void {
+    this.#confirmed.set(name, serviceIds)
+    this.#parts.onDue(name)
   }
 
   forget(name: string): void {
     this.#waits.get(name)?.cancelTimer()
     this.#waits.delete(name)
+    this.#confirmed.delete(name)
   }
 
   stop(): void {
     for (const name of this.#waits.keys()) this.forget(name)
   }
 
-  #end(name: string, state: ReturnState): void {
-    const wait = this.#waits.get(name)
-    if (wait?.state !== 'waiting') return
-    wait.state = state
-    this.#parts.onDue(name)
+  #beginWait(name: string): void {
+    const { clock, onDue } = this.#parts
+    // An inventory from before the return may be outdated.
+    this.#confirmed.delete(name)
+    const cancelTimer = clock.after(waitMs, () => {
+      wait.isOver = true
+      onDue(name)
+    })
+    const wait = { isOver: false, cancelTimer }
+    this.#waits.set(name, wait)
+  }
+
+  #doubted({ name, tags }: PoolMember, isReturning: boolean): readonly string[] {
+    const { state } = this.#parts
+    // Consul's agents and those of 0.11.0 would take a mark for a leftover, and cannot confirm single instances.
+    const knowsMarks = state.formatLevel >= level11 && Number(tags[formatTag]) >= level11
+    if (!knowsMarks) return []
+    const isNewProcess = isReturning && state.catalog.check(name, serfHealth)?.process !== tags[processTag]
+    if (!isNewProcess) return unconfirmedOn(state, name)
+    return instancesOn(state, name).flatMap(({ id, isOwned }) => (isOwned ? id : []))
   }
 }

@@ -28,7 +28,7 @@ import { isAgentsNode, type AgentIdentity } from '../../state/catalog/agent-node
 import type { NodeRecord } from '../../state/index.ts'
 import { foldCase } from '../../state/topics.ts'
 import { asClientAgent, catalogCommand, quotaAsRefusal, serfHealth } from './catalog-member.ts'
-import { inventoryCommands, standingOf } from './inventory.ts'
+import { inventoryCommands, isFailed, standingOf } from './inventory.ts'
 import type { StartRounds } from './start-rounds.ts'
 
 interface TicketParts {
@@ -64,8 +64,8 @@ export type FirstSync = 'no-ticket' | 'insufficient' | 'sufficient' | 'confirmin
 const countMax = 65_536
 
 export class SyncTickets implements AgentSync {
-  /** Notified when the catalog matches the inventory of the process that gossip knows by this name. */
-  readonly inventories = new Listeners<[node: string]>()
+  /** Notified when the process that gossip knows by this name has confirmed instances after a failure. */
+  readonly inventories = new Listeners<[node: string, confirmed: ReadonlySet<string>]>()
   /** Notified when an agent has fetched a ticket. */
   readonly issued = new Listeners<[node: string]>()
   /** Notified when `addWaitingNode` has added a node. */
@@ -178,13 +178,18 @@ export class SyncTickets implements AgentSync {
     // A returning agent needs no token, or a deleted one would prolong the outage. Otherwise, changes need
     // the permission, and a namesake with another node ID must not empty the node.
     const isAccepted = isReturning || (isOwnNode && (wanted.length === 0 || mayWriteNode()))
-    if (!isAccepted) return { ticket, hasRemoved: false }
-    await Promise.all(wanted.map((command) => registry.write(command, undefined, { fence })))
+    const commands = isAccepted ? wanted : []
+    await Promise.all(commands.map((command) => registry.write(command, undefined, { fence })))
     // The node may have failed again during the writes. This inventory must then not bring it back.
     fence()
-    this.#replaced.delete(foldCase(node))
-    if (isReturning) this.inventories.notify(node)
-    return { ticket, hasRemoved: wanted.some(({ type }) => type !== 'claim-entries') }
+    if (isAccepted) this.#replaced.delete(foldCase(node))
+    // A confirmation needs no permission: it only uncovers what a valid token has written.
+    if (standingOf(state, node) === 'failed' && this.#isLive(node, holder.process))
+      this.inventories.notify(
+        node,
+        new Set(inventory.serviceIds).difference(new Set(inventory.unconfirmedIds)),
+      )
+    return { ticket, hasRemoved: commands.some(({ type }) => type !== 'claim-entries') }
   }
 
   /** Call before the node's failure or removal is proposed, and when it returns. */
@@ -242,7 +247,7 @@ export class SyncTickets implements AgentSync {
   }
 
   #isReturning(node: string, process: string): boolean {
-    return standingOf(this.#parts.registry.state, node) === 'failed' && this.#isLive(node, process)
+    return isFailed(this.#parts.registry.state, node) && this.#isLive(node, process)
   }
 
   /** Whether this is the process that gossip now sees under the name. It publishes the hash of its secret. */

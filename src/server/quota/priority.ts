@@ -1,5 +1,6 @@
 /** Decides which writes may use the reserve when the quota is reached. Pure. */
 import { reservedIdPrefix } from '../../access/built-in.ts'
+import { markKindOf } from '../../base/rules/marks.ts'
 import { semaphoreFlags } from '../../base/rules/semaphore.ts'
 import {
   isStoring,
@@ -61,6 +62,7 @@ function registrationPriority(command: RegisterCommand, state: State): Priority 
   const { catalog } = state
   const isKnown = service ? catalog.service(node.name, service.id) : catalog.nodeRecord(node.name)
   if (isKnown && checks.length > 0) {
+    if (!service && checks.every(markKindOf)) return 'health'
     const stored = checks.map(({ id }) => catalog.check(node.name, id))
     // Agents send a result together with other changes of the same service, which must not hold it back.
     const hasNewStatus = checks.some(({ id, status }, at) =>

@@ -61,6 +61,8 @@ export interface Network {
   latencyMs: number
   /** Drops all packets in one direction. */
   cut(from: Machine, to: Machine): Undo
+  /** Drops the TCP packets between this machine and that port of all others, as a firewall does. */
+  blockPort(from: Machine, port: number): Undo
   /** Drops packets of over 1,400 bytes that other machines send to this one, as a wrong MTU does. A connection stalls at the first. */
   dropLargePackets(to: Machine): Undo
   /** Puts these machines behind one link with this rate in each direction. Their TCP connections take turns on it. */

@@ -2,6 +2,7 @@
 import type { Run } from '../run.ts'
 import { databaseOperations } from './database.ts'
 import { datacenterOperations } from './datacenters.ts'
+import { firewallOperations } from './firewall.ts'
 import { hostOperations } from './hosts.ts'
 import { machineOperations } from './machines.ts'
 import { networkOperations } from './network.ts'
@@ -29,6 +30,7 @@ export const operations = {
   ...databaseOperations,
   ...releaseOperations,
   ...slowLinkOperations,
+  ...firewallOperations,
 }
 
 export type OperationName = keyof typeof operations

@@ -47,7 +47,7 @@ export const tokenOperations = {
       const old = agent?.tokens[purpose]
       if (!agent || !old || !run.settings.hasAccessControl) return
       tell(`the ${purpose} token of ${agent.name} is deleted, and replaced after ${seconds(forMs)}`, agent)
-      const end = run.disruptions.begin([agent], { aftermathMs: startMs })
+      const end = run.disruptions.begin([agent], { aftermathMs: startMs, keepsGossip: true })
       await run.tokens.revoke(old)
       await run.world.sleep(forMs)
       await run.tokens.replace(agent, purpose)

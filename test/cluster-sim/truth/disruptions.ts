@@ -18,6 +18,8 @@ export interface Disruption {
   readonly mayShow?: readonly Health[]
   /** The agent is silent, so the others must notice: it still runs, has died, or was asked to leave. */
   readonly silence?: 'unreachable' | 'dead' | 'left'
+  /** The agent may be unable to write, but runs its checks and can announce their failures. */
+  readonly keepsGossip?: boolean
   /** If this hits a single server, applications on other hosts must not notice. */
   readonly failover?: 'killed' | 'silent' | undefined
 }
@@ -119,6 +121,14 @@ export class Disruptions {
     if (!this.isCalm(host, forMs) || !this.hasQuorum(host.datacenter, forMs)) return false
     if (host.datacenter === 'east') return this.isCalm('forwarding', forMs)
     return !this.#cluster.settings.hasAccessControl || this.hasWan(forMs)
+  }
+
+  /** The agent ran undisturbed for that time, and reached a leader at least by gossip. */
+  isHeard(host: Host, forMs: number): boolean {
+    const isHarmless = (each: Episode): boolean =>
+      each.keepsGossip === true || !this.#disturbs(each, host, forMs)
+    if (!this.#episodes.every(isHarmless) || !this.isCalm('gossip', forMs)) return false
+    return this.#cluster.voters(host.datacenter).every((voter) => voter === host || this.isCalm(voter, forMs))
   }
 
   hasWan(forMs: number): boolean {

@@ -14,6 +14,9 @@ const failureDetectionMs = 45_000
 /** For a sync that has failed to be repeated. */
 const syncRetryMs = 5_000
 
+/** From an agent's knowledge to the catalog, by gossip. */
+const announcementMs = 8_000
+
 export interface Definition {
   readonly service: Service
   readonly id: string
@@ -153,9 +156,8 @@ export class Instance {
     this.#allowRemoval()
     // A new check is critical until its first result.
     if (beliefs.has('absent') && beliefs.has('healthy')) beliefs.add('failing')
-    const visible = this.beliefs.map((belief) =>
-      belief === 'healthy' && silences.length > 0 ? 'failing' : belief,
-    )
+    const isWithheld = silences.length > 0 || this.#isAnnounced
+    const visible = this.beliefs.map((belief) => (belief === 'healthy' && isWithheld ? 'failing' : belief))
     this.fact.assume([...new Set(visible)])
     this.hasPassed ||= visible.every((belief) => belief === 'healthy')
   }
@@ -164,6 +166,15 @@ export class Instance {
     const { program, isRegistered, isInMaintenance } = this.#reality
     if (!isRegistered) return 'absent'
     return program === 'healthy' && !isInMaintenance ? 'healthy' : 'failing'
+  }
+
+  /** Its agent has seen it fail or go, and has had time to tell the leader in some way. The last release cannot. */
+  get #isAnnounced(): boolean {
+    const { world, disruptions, settings, release } = this.#run
+    if (this.#health === 'healthy' || this.requests > 0 || this.isReplaced) return false
+    if (release !== 'current' || settings.oldRelease !== 'none') return false
+    const forMs = this.#detectionMs + announcementMs
+    return this.#changedMs <= world.nowMs - forMs && disruptions.isHeard(this.definition.host, forMs)
   }
 
   #followCheck(): void {

@@ -15,7 +15,7 @@ export const promises = {
   listed: 'A registered instance is never reported as absent.',
   unlisted: 'A deregistered instance leaves every answer.',
   offered: 'A healthy instance on an undisturbed host gets traffic.',
-  withheld: 'A failing or unreachable instance gets no traffic.',
+  withheld: 'A failing or unreachable instance gets no traffic, even if its agent can only gossip.',
   'latest-tags': 'An instance has the tags of their last acknowledged change.',
   'heartbeat-restores': 'An instance that was removed for missing heartbeats returns with them.',
   available: 'An undisturbed agent answers while a majority of the servers is undisturbed.',

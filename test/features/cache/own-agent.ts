@@ -26,6 +26,7 @@ export class TestAgent implements LocalNode {
     isUnanswered: () => this.isBehind,
     isCutOff: () => this.isBehind,
     conditions: () => [],
+    unwritten: () => new Map(),
     changes: this.#listeners,
   }
 

@@ -51,7 +51,7 @@ export function applyToHost(before: Host, operation: TokenOperation): Host {
   change(host, operation)
   const hasToken = (holder: Holder): boolean => !host.revoked.includes(holder)
   for (const service of services) {
-    // Either token is enough. Without both, the catalog keeps the last health.
+    // Either token is enough. Without both, the checks in the catalog keep their last results.
     if (hasToken(service) || hasToken('agent')) host.inCatalog[service] = host.atAgent[service]
     // The cache of an agent may know its own services better than the catalog.
     const current = [host.inCatalog[service], host.atAgent[service]].map(endingAt)
@@ -61,6 +61,10 @@ export function applyToHost(before: Host, operation: TokenOperation): Host {
   }
   return host
 }
+
+/** What the agent cannot write, it announces by gossip. That can only take traffic away. */
+export const getsTraffic = ({ inCatalog, atAgent }: Host, service: Service): boolean =>
+  [inCatalog, atAgent].every((each) => endingAt(each[service]) === 'answered')
 
 const endingAt = ({ status, isInMaintenance }: Health): Ending =>
   status === 'critical' || isInMaintenance ? 'failed' : 'answered'

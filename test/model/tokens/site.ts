@@ -74,12 +74,13 @@ export class TokenSite {
   }
 
   /** As the server has it. */
-  async health(service: Service): Promise<Partial<Health>> {
+  async health(service: Service): Promise<Partial<Health> & { getsTraffic: boolean }> {
     const line = `GET /v1/health/checks/${service}`
     const checks = await json<{ CheckID: string; Status: Status }[]>(this.agents.s.host, line)
     const own = checks.find(({ CheckID }) => CheckID === service)
     const isInMaintenance = checks.some(({ CheckID }) => CheckID === `_service_maintenance:${service}`)
-    return { ...(own && { status: own.Status }), isInMaintenance }
+    const getsTraffic = checks.every(({ Status }) => Status !== 'critical')
+    return { ...(own && { status: own.Status }), isInMaintenance, getsTraffic }
   }
 
   async call(service: Service): Promise<Ending> {

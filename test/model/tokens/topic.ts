@@ -2,7 +2,14 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
 import type { Difference, Outcome, Topic } from '../run/topic.ts'
-import { applyToHost, firstHost, services, type Host, type TokenOperation } from '../spec/tokens.ts'
+import {
+  applyToHost,
+  firstHost,
+  getsTraffic,
+  services,
+  type Host,
+  type TokenOperation,
+} from '../spec/tokens.ts'
 import { planOf, possible, removals, type TokenPlan } from './plan.ts'
 import { TokenSite } from './site.ts'
 
@@ -19,7 +26,8 @@ async function run(site: TokenSite, plan: TokenPlan, timeoutMs: number): Promise
   const look = async (): Promise<Finding | undefined> => {
     for (const service of host.hasServers ? services : []) {
       answers++
-      const [seen, expected] = [await site.health(service), host.inCatalog[service]]
+      const seen = await site.health(service)
+      const expected = { ...host.inCatalog[service], getsTraffic: getsTraffic(host, service) }
       const text = `is ${JSON.stringify(seen)} instead of ${JSON.stringify(expected)}`
       if (!isDeepStrictEqual(seen, expected)) return { subject: `${service} in the catalog`, text }
     }

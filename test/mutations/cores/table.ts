@@ -18,7 +18,7 @@ export const cores: Readonly<Record<string, Core>> = {
   },
   tickets: {
     sources: ['server/leader/{sync-tickets,inventory}', 'api/v1/agent-sync'],
-    tests: ['server/leader/{sync-tickets,inventory,returning-nodes}', 'api/agent-sync'],
+    tests: ['server/leader/{sync-tickets,inventory,returning-nodes,marks}', 'api/agent-sync'],
   },
   sync: {
     sources: ['agent/local/sync/core/*'],

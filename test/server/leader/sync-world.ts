@@ -103,8 +103,11 @@ export class SyncWorld {
     return issued?.ticket ?? ''
   }
 
-  async inventory(serviceIds: string[], { hasLostData = false, ticket = '' } = {}) {
-    const inventory = { serviceIds, checkIds: [], hasLostData }
+  async inventory(
+    serviceIds: string[],
+    { hasLostData = false, ticket = '', unconfirmedIds = [] as string[] } = {},
+  ) {
+    const inventory = { serviceIds, checkIds: [], unconfirmedIds, hasLostData }
     return this.tickets.takeInventory(
       'a',
       ticket || (await this.ticket()),

@@ -84,6 +84,13 @@ export class CheckTable {
     return this.#live.get(id)?.hasResult ?? false
   }
 
+  /** Whether the check is shown as critical only for want of a result. */
+  isPresumed(id: string): boolean {
+    const live = this.#live.get(id)
+    if (!live) return false
+    return this.#results.get(id)?.status !== 'critical' || (live.lacksResult && !live.hasResult)
+  }
+
   lastSenderOf(id: string): string | undefined {
     return this.#live.get(id)?.lastSender
   }

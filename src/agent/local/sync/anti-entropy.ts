@@ -6,6 +6,7 @@ import type { Stop } from '../../../base/stop.ts'
 import type { NodeContents } from './core/compare.ts'
 import { SyncMachine } from './core/sync-machine.ts'
 import type { Removal, SyncEffect, SyncEvent, SyncInputs } from './core/types.ts'
+import type { OutInstances } from './core/unwritten.ts'
 import type { NodeCatalog } from './node-catalog.ts'
 import type { RemovalFiles } from './removal-files.ts'
 import type { Registrations } from '../registrations.ts'
@@ -33,6 +34,8 @@ export interface CatalogSync {
   isUnanswered(): boolean
   /** Like `isUnanswered`, but false if the cluster has no leader, which affects all agents alike. */
   isCutOff(): boolean
+  /** The instances that have failed, or were drained or deregistered, while the catalog may not know. */
+  unwritten(): OutInstances
   /**
    * The conditions raised when the catalog may show the wrong health status for this node because it rejects
    * tokens.
@@ -64,6 +67,7 @@ export class AntiEntropy implements CatalogSync {
       heldBack: table.incomplete,
       pendingTags: tags.pending,
       local: () => registrations.contents(),
+      isPresumed: (id: string) => registrations.checks.isPresumed(id),
     }
     this.#machine = new SyncMachine(inputs, parts.files?.takeLoaded())
     this.changes = changes
@@ -99,6 +103,10 @@ export class AntiEntropy implements CatalogSync {
 
   isCutOff(): boolean {
     return this.#machine.isCutOff
+  }
+
+  unwritten(): OutInstances {
+    return this.#machine.unwritten
   }
 
   start(): void {

@@ -1,6 +1,7 @@
 import { Cancellation } from '../../../base/cancellation.ts'
 import { ReplyError } from '../../../base/reply-error.ts'
 import { endingQuery } from '../../../base/rules/ending.ts'
+import { markKindOf } from '../../../base/rules/marks.ts'
 import { stopAll } from '../../../base/stop.ts'
 import type { Clock } from '../../../base/clock.ts'
 import type { NodeData } from '../../../state/records.ts'
@@ -84,13 +85,14 @@ export class NodeCatalog {
   }
 
   async sendInventory(
-    { serviceIds, checkIds, hasLostData }: Inventory,
+    { serviceIds, checkIds, unconfirmedIds, hasLostData }: Inventory,
     ticket: string,
   ): Promise<InventoryResult | Refusal> {
     const body = {
       Node: this.#parts.node.name,
       ServiceIDs: serviceIds,
       CheckIDs: checkIds,
+      UnconfirmedIDs: unconfirmedIds,
       HasLostData: hasLostData,
     }
     const reply = await this.#ask('PUT', inventoryPath, { body, headers: { [ticketHeader]: ticket } })
@@ -209,11 +211,10 @@ function readingIn(reads: unknown): Reading {
 }
 
 function contentsOf({ Node, Services }: ReturnType<typeof membersOf>, checks: string): Reading['contents'] {
-  return {
-    node: readNode(Node),
-    services: byId(Services, readService),
-    checks: byId(JSON.parse(checks), readCheck),
-  }
+  const found = byId(JSON.parse(checks), readCheck)
+  // The leader's marks are not leftovers, and do not show that a failure is written.
+  for (const check of found.values()) if (markKindOf(check)) found.delete(check.id)
+  return { node: readNode(Node), services: byId(Services, readService), checks: found }
 }
 
 function byId<T extends { readonly id: string }>(

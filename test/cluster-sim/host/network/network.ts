@@ -31,6 +31,7 @@ export class SimulatedNetwork implements Network {
   /** Only machines that are on. */
   readonly #byAddress = new Map<string, SimulatedMachine>()
   readonly #cuts = new Map<Machine, Map<Machine, Fault>>()
+  readonly #blockedPorts = new Map<number, Map<Machine, Fault>>()
   readonly #largePacketLoss = new Map<Machine, Fault>()
   readonly #datagramLoss = new Fault()
   readonly #slowLinks = new Map<Machine, { readonly up: Bottleneck; readonly down: Bottleneck }>()
@@ -39,6 +40,16 @@ export class SimulatedNetwork implements Network {
     const targets = this.#cuts.get(from) ?? new Map<Machine, Fault>()
     this.#cuts.set(from, targets)
     return faultOf(targets, to).begin()
+  }
+
+  blockPort(from: Machine, port: number): Undo {
+    const machines = this.#blockedPorts.get(port) ?? new Map<Machine, Fault>()
+    this.#blockedPorts.set(port, machines)
+    return faultOf(machines, from).begin()
+  }
+
+  isBlocked(from: Machine, port: number): boolean {
+    return this.#blockedPorts.get(port)?.get(from)?.isActive === true
   }
 
   dropLargePackets(to: Machine): Undo {

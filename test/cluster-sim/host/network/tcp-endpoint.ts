@@ -162,6 +162,11 @@ export class Endpoint implements Handle {
   }
 
   /** The first segment arrives, or is lost. All others wait behind it. */
+  #isBlocked(target: SimulatedMachine): boolean {
+    const { network } = this.machine
+    return network.isBlocked(this.machine, this.remote.port) || network.isBlocked(target, this.local.port)
+  }
+
   readonly #transmit = (): void => {
     const segment = this.#first
     const peer = this.#peer
@@ -173,7 +178,7 @@ export class Endpoint implements Handle {
       this.remote.host,
       typeof content === 'string' ? 0 : content.length,
     )
-    if (!target) return this.#retransmit()
+    if (!target || this.#isBlocked(target)) return this.#retransmit()
     const isAnswered = network.carries(target, this.machine, 0)
     if (target !== peer.machine || !peer.isKnown) return isAnswered ? this.#takeReset() : this.#retransmit()
     if (isAnswered) this.#acknowledge(segment)
@@ -245,7 +250,7 @@ export class Endpoint implements Handle {
     if (lostProbes === probesMax) return this.fail(socketError('read', 'ETIMEDOUT'))
     const { network } = this.machine
     const target = network.route(this.machine, this.remote.host, 0)
-    if (!target || !network.carries(target, this.machine, 0))
+    if (!target || !network.carries(target, this.machine, 0) || this.#isBlocked(target))
       return this.#probeAfter(probeIntervalMs, lostProbes + 1)
     if (target !== peer.machine || !peer.isKnown) return this.#takeReset()
     this.#probeAfter(this.#keepAliveMs, 0)

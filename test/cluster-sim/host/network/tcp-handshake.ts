@@ -64,7 +64,11 @@ function sendSyn(caller: Endpoint, pauseMs: number): void {
   const { machine, remote } = caller
   if (pauseMs > synPauseMsMax) return caller.fail(socketError('connect', 'ETIMEDOUT', remote))
   const target = machine.network.route(machine, remote.host, 0)
-  if (!target || !machine.network.carries(target, machine, 0)) {
+  if (
+    !target ||
+    !machine.network.carries(target, machine, 0) ||
+    machine.network.isBlocked(machine, remote.port)
+  ) {
     return void kernel().schedule(undefined, pauseMs, () => sendSyn(caller, 2 * pauseMs))
   }
   const listener = target.tcpPorts.find(remote)

@@ -26,6 +26,7 @@ import { type Write, WriteBatch } from './writes.ts'
 import { wiped, type Inventory, type InventoryResult } from '../../../../ports/agent-sync.ts'
 import { tagsAfterRead, tagsAfterWrite, withTagIntent } from './tags.ts'
 import { Ticket } from './ticket.ts'
+import { type OutInstances, Unwritten } from './unwritten.ts'
 
 /** A new leader is elected soon, so only an outage beyond this many attempts is worth a warning. */
 const quietFailures = 4
@@ -47,7 +48,7 @@ type Phase =
    * causes.
    */
   | { readonly is: 'writing'; readonly batch: WriteBatch; readonly inventory: Inventory | undefined }
-  | { readonly is: 'inventory'; readonly outcome: PassOutcome }
+  | { readonly is: 'inventory'; readonly outcome: PassOutcome; readonly unconfirmed: readonly string[] }
 
 /**
  * Decides how this node is kept up to date in the catalog. It runs one *pass* at a time:
@@ -68,6 +69,7 @@ export class SyncMachine {
   readonly #schedule: Schedule
   readonly #removals: Removals
   readonly #ticket = new Ticket()
+  readonly #unwritten: Unwritten
   /** The next pass publishes the output of these checks, although it is not due. */
   readonly #urgentOutputs = new Set<string>()
   #phase: Phase = { is: 'stopped' }
@@ -96,6 +98,7 @@ export class SyncMachine {
     this.#hasLostData = inputs.hasLostData ?? false
     this.#schedule = new Schedule(inputs)
     this.#removals = new Removals(this.#emit, saved)
+    this.#unwritten = new Unwritten(inputs, saved)
   }
 
   step(event: SyncEvent, nowMs: number): readonly SyncEffect[] {
@@ -120,6 +123,10 @@ export class SyncMachine {
 
   get known(): NodeContents | undefined {
     return this.#known
+  }
+
+  get unwritten(): OutInstances {
+    return this.#unwritten.outInstances()
   }
 
   get isUnanswered(): boolean {
@@ -158,6 +165,7 @@ export class SyncMachine {
       case 'start':
         this.#phase = { is: 'idle' }
         this.#version += 1
+        this.#unwritten.start()
         return this.#schedule.start(this.#nowMs)
       case 'stop':
         this.#phase = { is: 'stopped' }
@@ -169,6 +177,7 @@ export class SyncMachine {
         return
       case 'removed':
         this.#version += 1
+        this.#unwritten.noteRemoval(event.removal)
         return this.#removals.add(event.removal, this.#nowMs)
       case 'sync-soon':
         return this.#syncSoon(event.isPrecaution === true)
@@ -203,7 +212,7 @@ export class SyncMachine {
     if (event.kind === 'read-done' && phase.is === 'reading') return this.#onRead(event.result)
     if (event.kind === 'prepared' && phase.is === 'preparing') return this.#write(phase)
     if (event.kind === 'inventory-done' && phase.is === 'inventory')
-      return this.#onInventory(event.result, phase.outcome)
+      return this.#onInventory(event.result, phase)
     invariant(
       event.kind === 'write-done' && phase.is === 'writing',
       'a pass of the sync waits for all its requests',
@@ -244,7 +253,7 @@ export class SyncMachine {
     const issued = 'code' in result ? undefined : result
     this.#ticket.receive(issued)
     if (!issued?.reading) return this.#read()
-    if (this.#ticket.isBare(issued.reading)) this.#noteInventory()
+    if (this.#ticket.isBare(issued.reading)) this.#noteInventory([])
     this.#onRead(issued.reading)
   }
 
@@ -268,6 +277,7 @@ export class SyncMachine {
       if (!before) this.#takeOver(result)
       tagsAfterRead(result.contents, this.#inputs).forEach(this.#emit)
       this.#removals.noteReading(result)
+      this.#unwritten.noteReading(result)
       this.#known = result.contents
       this.#gaps = result.isPartial ? 'hidden' : 'none'
       // A token that cannot even see the node may not report results either.
@@ -333,7 +343,7 @@ export class SyncMachine {
     const onDecided = (write: Write, refusal: Refusal | undefined): void => this.#onDecided(write, refusal)
     const sent = [...node, ...changes].map((each) => withTagIntent(each, this.#inputs))
     const batch = new WriteBatch(
-      { known, hidden, emit: this.#emit, onDecided, ticket: this.#ticket.value },
+      { known, hidden, unwritten: this.#unwritten, emit: this.#emit, onDecided, ticket: this.#ticket.value },
       sent,
     )
     const inventory = read && {
@@ -385,13 +395,25 @@ export class SyncMachine {
     // A pass has an inventory only if the cluster has answered its read.
     const outcome = { isAnswered: written.isAnswered || inventory !== undefined, refusal }
     // An inventory lets a failed node return. If a write has not arrived, it would return with old results.
-    const isComplete = inventory && !batch.hasFailed('failed') && !batch.hasFailed('no-leader')
-    if (!isComplete || ticket.value === undefined || !ticket.needsInventory) return this.#endPass(outcome)
-    this.#phase = { is: 'inventory', outcome }
-    this.#emit({ kind: 'inventory', inventory, ticket: ticket.value })
+    if (batch.hasFailed('failed') || batch.hasFailed('no-leader')) return this.#endPass(outcome)
+    const unconfirmed = this.#unwritten.confirm(this.#known, this.#denials.reasons())
+    if (ticket.hasConfirmation(unconfirmed)) {
+      ticket.needsInventory = true
+      if (!inventory) this.#schedule.readBy(this.#nowMs)
+    }
+    if (!inventory || ticket.value === undefined || !ticket.needsInventory) return this.#endPass(outcome)
+    this.#phase = { is: 'inventory', outcome, unconfirmed }
+    this.#emit({
+      kind: 'inventory',
+      inventory: { ...inventory, unconfirmedIds: unconfirmed },
+      ticket: ticket.value,
+    })
   }
 
-  #onInventory(result: InventoryResult | Refusal, outcome: PassOutcome): void {
+  #onInventory(
+    result: InventoryResult | Refusal,
+    { outcome, unconfirmed }: Extract<Phase, { is: 'inventory' }>,
+  ): void {
     const ticket = this.#ticket
     if ('code' in result) {
       if (result.code === 'void-ticket') return this.#onVoid(result)
@@ -400,7 +422,7 @@ export class SyncMachine {
       return this.#endPass({ ...outcome, refusal: result })
     }
     ticket.value = result.ticket
-    this.#noteInventory()
+    this.#noteInventory(unconfirmed)
     if (result.hasRemoved) {
       // What was known of the catalog may include the removed entries.
       if (this.#schedule.readDenial) this.#forgetEntries()
@@ -409,8 +431,8 @@ export class SyncMachine {
     this.#endPass(outcome)
   }
 
-  #noteInventory(): void {
-    this.#ticket.needsInventory = false
+  #noteInventory(unconfirmed: readonly string[]): void {
+    this.#ticket.noteInventory(unconfirmed)
     // This lets the leader remove even what others have registered, which must happen only once.
     this.#hasLostData = false
   }

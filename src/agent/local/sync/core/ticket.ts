@@ -19,6 +19,9 @@ export class Ticket {
   isDue = true
   /** After each new ticket, the leader needs the IDs of all local entries, to remove the leftovers. */
   needsInventory = false
+  /** The services that the last inventory of a returning node could not confirm. */
+  #unconfirmed: readonly string[] = []
+  #isReturning = false
   /**
    * Whether the node's instances got traffic when the ticket was issued. `unlisted`: the catalog had none.
    */
@@ -38,7 +41,18 @@ export class Ticket {
     this.value = issued?.ticket
     this.#standing = issued?.standing
     this.#isReplaced ||= issued?.isReplaced === true
+    this.#isReturning = issued?.standing === 'failed'
     this.needsInventory = issued !== undefined
+  }
+
+  noteInventory(unconfirmed: readonly string[]): void {
+    this.needsInventory = false
+    this.#unconfirmed = this.#isReturning ? unconfirmed : []
+  }
+
+  /** Whether the leader holds back a service that is no longer among these. Another inventory releases it. */
+  hasConfirmation(unconfirmed: readonly string[]): boolean {
+    return !new Set(this.#unconfirmed).isSubsetOf(new Set(unconfirmed))
   }
 
   /**

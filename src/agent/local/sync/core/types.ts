@@ -24,6 +24,8 @@ export interface SyncInputs {
   readonly outputsEveryMs: number
   /** What the catalog should contain. */
   readonly local: () => NodeContents
+  /** Whether a critical check merely has no result yet. */
+  readonly isPresumed?: (checkId: string) => boolean
   /** The IDs of services that must not be sent as they are now. */
   readonly heldBack?: Pick<ReadonlySet<string>, 'has' | 'size'>
   /**

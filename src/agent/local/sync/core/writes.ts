@@ -10,6 +10,7 @@ import { asResults, resultsIn } from './denials.ts'
 import type { HiddenResults } from './hidden-results.ts'
 import type { PassOutcome } from './schedule.ts'
 import { type Emit, isDenial, type KnownContents, type Refusal, type SentChange } from './types.ts'
+import type { Unwritten } from './unwritten.ts'
 
 /** Enough that a thousand services are registered within a second, although each write waits for disks. */
 const requestsMax = 64
@@ -28,6 +29,7 @@ interface BatchParts {
   readonly known: KnownContents
   /** Set after a partial read. */
   readonly hidden?: HiddenResults | undefined
+  readonly unwritten?: Pick<Unwritten, 'noteSent' | 'noteAnswer'>
   readonly emit: Emit
   readonly ticket: string | undefined
   /** Called when the catalog has accepted the change or rejected it permanently. */
@@ -71,6 +73,8 @@ export class WriteBatch {
     invariant(write, 'a write of the sync is answered once')
     // A removal that finds nothing has reached its goal.
     const isGone = result?.code === 'absent' && write.sent.change.kind.startsWith('deregister')
+    if (result?.code !== 'failed')
+      this.#parts.unwritten?.noteAnswer(write.sent.change, { isAccepted: !result || isGone })
     const refusal = isGone ? undefined : this.#noteHidden(write, result)
     const next = refusal && (nextForm(write, refusal, known) ?? this.#lastResort(write, refusal))
     if (next) return this.#send(id, next)
@@ -142,6 +146,7 @@ export class WriteBatch {
   #send(id: number, write: Write): void {
     invariant(id === 0 || !this.#hasNode || !this.#inFlight.has(0), 'other writes wait for that of the node')
     this.#inFlight.set(id, write)
+    this.#parts.unwritten?.noteSent(write.sent.change)
     this.#parts.emit({ kind: 'write', id, sent: write.sent, ticket: this.#parts.ticket })
   }
 }
