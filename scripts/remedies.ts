@@ -9,6 +9,8 @@ export const remedies: Readonly<Record<FailureCode, string>> = {
     'The write [can still take effect later](failover.md#when-the-outcome-is-unknown). Use `?cas`, which is safe to repeat and cannot overwrite a later write.',
   'raft.stamp-refused': 'None. The agent that sent the write handles this, and applications never see it.',
   'sync.ticket-void': 'None. The agent fetches a new ticket, and applications never see this.',
+  'sync.name-taken':
+    'Give the agent another `node_name`, or deregister the external node. Applications never see this.',
   'raft.overloaded': 'Reduce the write rate, or find the slow disk.',
   'raft.cannot-write':
     "Nothing was changed. Check the servers' disks and the network between them; writes resume automatically.",

@@ -36,6 +36,10 @@ export const conditionTable = {
     'The catalog rejects the token of a service that is not registered yet, so the instance cannot be discovered',
     'Register the service with a token that has `service:write`',
   ),
+  'node-name-taken': action(
+    "An external node with services has the agent's name and another address, so none of the agent's services can be discovered",
+    'Give the agent another `node_name`, or deregister the external node',
+  ),
   'health-outdated': action(
     "For 30 s, the catalog has rejected a client agent's token, or the agent has reached the servers only by gossip. Its failed instances lose their traffic, but no other change reaches the catalog",
     "Check that agent's log. Give it a token, or check its certificate and its connection to the server port (8300)",

@@ -254,6 +254,11 @@ export const failures = {
       `rpc error making call: the server did not answer within ${d.seconds} s (limits.rpc_client_timeout)`,
   },
   'sync.ticket-void': { status: 409, say: () => 'the leader has voided the ticket of this sync' },
+  'sync.name-taken': {
+    status: 409,
+    say: (d: { node: string }) =>
+      `the name ${JSON.stringify(d.node)} belongs to an external node at another address, which has services; give this agent another node_name, or deregister that node`,
+  },
   'link.busy': { status: 429, say: (d: { reason: string }) => `${d.reason}; try again` },
   'dc.unknown': { status: 500, say: () => 'No path to datacenter' },
   'dc.unreachable': { status: 500, say: () => 'Remote DC has no server currently reachable' },

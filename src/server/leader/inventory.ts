@@ -8,6 +8,7 @@
  */
 import { markKindOf } from '../../base/rules/marks.ts'
 import { wiped, type Inventory, type NodeStanding } from '../../ports/agent-sync.ts'
+import { isAgentsNode, type AgentIdentity } from '../../state/catalog/agent-nodes.ts'
 import { serfHealth } from '../../state/catalog/serf-health.ts'
 import type { Command, ServiceRecord, StateReader } from '../../state/index.ts'
 
@@ -15,6 +16,18 @@ import type { Command, ServiceRecord, StateReader } from '../../state/index.ts'
 export function instancesOn(state: StateReader, node: string): readonly ServiceRecord[] {
   const { services = [] } = state.registeredNode(node).run().value ?? {}
   return services.filter(({ id }) => id !== 'consul')
+}
+
+/**
+ * Whether an external node, which is another host, has this agent's name. The agent would give its services a
+ * wrong address, and then remove them as leftovers. A node at the agent's own address, or without services,
+ * was only registered before its agent started.
+ */
+export function isNameTaken(state: StateReader, name: string, agent: AgentIdentity): boolean {
+  const stored = state.catalog.nodeRecord(name)
+  if (!stored || stored.address === agent.address || (stored.id !== '' && stored.id === agent.id))
+    return false
+  return !isAgentsNode(state.catalog, name, agent) && instancesOn(state, name).length > 0
 }
 
 /** Whether gossip has lost the node, and it has not returned yet. */

@@ -14,6 +14,7 @@ import { releaseTag, serverOf } from '../../agent/membership/tags.ts'
 import type { Autopilot } from '../raft-group/autopilot.ts'
 import { absentCommand, catalogCommand, quotaAsRefusal, releaseName, serfHealth } from './catalog-member.ts'
 import { isFounded } from './founding.ts'
+import { isNameTaken } from './inventory.ts'
 import { markCommands } from './marks.ts'
 import { fullPassMs, type Job, type Pass } from './passes.ts'
 import { ReturningNodes } from './returning-nodes.ts'
@@ -70,6 +71,8 @@ export class CatalogReconciler implements Job {
   readonly #displaced = new Set<string>()
   /** Members that seem to have failed or to be gone, while gossip cannot be relied on or agents are still expected. */
   readonly #postponed = new Set<string>()
+  /** Members whose name belongs to an external node. */
+  readonly #namesakes = new Set<string>()
   #cancelRetry: Stop | undefined
   #wake = (): void => {}
   readonly #syncRequests: SyncRequests
@@ -81,10 +84,7 @@ export class CatalogReconciler implements Job {
     this.#informedSinceMs = parts.clock.nowMs()
     const { pool, syncRequestPacer: pacer, clock, log } = parts
     this.#syncRequests = new SyncRequests({ pool, pacer, clock, log })
-    const onDue = (name: string): void => {
-      this.#pending.add(name)
-      this.#wake()
-    }
+    const onDue = (name: string): void => this.#addPending(name)
     this.#returning = new ReturningNodes({ clock, state: parts.registry.state, onDue })
     const requestSync = (member: PoolMember): void => this.#requestSync(member)
     this.#starting = new StartingAgents({ clock, tickets: parts.registry.agentSync, requestSync })
@@ -108,7 +108,11 @@ export class CatalogReconciler implements Job {
     return stopAll([
       unwatch,
       this.#parts.registry.agentSync.inventories.add((node, ids) => this.#returning.confirm(node, ids)),
-      this.#parts.registry.agentSync.issued.add((node) => this.#starting.endWait(node)),
+      this.#parts.registry.agentSync.issued.add((node) => {
+        this.#starting.endWait(node)
+        // The external node is gone, so this agent's node is due.
+        if (this.#namesakes.has(node)) this.#addPending(node)
+      }),
       // The member's turn will find nothing to write, and so ask for no sync.
       this.#parts.registry.agentSync.addedEarly.add((node) => {
         const member = this.#members.get(node)
@@ -184,6 +188,11 @@ export class CatalogReconciler implements Job {
     return batch
   }
 
+  #addPending(name: string): void {
+    this.#pending.add(name)
+    this.#wake()
+  }
+
   #addAll(): void {
     const { pool, registry } = this.#parts
     const members = pool.members()
@@ -197,6 +206,7 @@ export class CatalogReconciler implements Job {
   async #reconcile(name: string, pass: Pass): Promise<void> {
     const { pool, registry, clock, log } = this.#parts
     const member = this.#members.get(name)
+    if (this.#isNamesake(name, member)) return
     const isMissing = !member || member.status === 'failed'
     if (isMissing && this.#parts.isGossipReliable?.() === false) return this.#postpone(name)
     const twin = member && this.#duplicateInCatalog(member)
@@ -250,6 +260,25 @@ export class CatalogReconciler implements Job {
       }
       if (twin) this.#displaced.add(twin.name)
     }
+  }
+
+  /** Nothing that happens to such a member may change the node. */
+  #isNamesake(name: string, member: PoolMember | undefined): boolean {
+    const { registry, log } = this.#parts
+    const wasKnown = this.#namesakes.delete(name)
+    if (!member) return false
+    const agent = { id: member.tags['id'] ?? '', address: member.host }
+    if (!isNameTaken(registry.state, name, agent)) return false
+    this.#namesakes.add(name)
+    if (!wasKnown && member.status === 'alive')
+      log.warn(
+        'an agent has the name of an external node, and stays out of the catalog; rename one of them',
+        {
+          member: name,
+          address: agent.address,
+        },
+      )
+    return true
   }
 
   /** False if a mark was refused, as when its instance has just been removed. */

@@ -28,7 +28,7 @@ import { isAgentsNode, type AgentIdentity } from '../../state/catalog/agent-node
 import type { NodeRecord } from '../../state/index.ts'
 import { foldCase } from '../../state/topics.ts'
 import { asClientAgent, catalogCommand, quotaAsRefusal, serfHealth } from './catalog-member.ts'
-import { inventoryCommands, isFailed, standingOf } from './inventory.ts'
+import { inventoryCommands, isFailed, isNameTaken, standingOf } from './inventory.ts'
 import type { StartRounds } from './start-rounds.ts'
 
 interface TicketParts {
@@ -92,9 +92,12 @@ export class SyncTickets implements AgentSync {
     const mayWait = isStart && standingOf(registry.state, node) !== 'serving' && isEntitled()
     const round = mayWait && startRounds?.enter(node)
     if (round) await round
+    const member = this.#parts.member(node)
+    const agent = { id: nodeId, address: member?.host ?? '' }
+    // Before the permission, because an agent that is denied a ticket syncs without one.
+    if (isNameTaken(registry.state, node, agent)) throw failure('sync.name-taken', { node })
     if (!isEntitled()) return undefined
     const { term, lastIndex } = raft.status()
-    const member = this.#parts.member(node)
     const ticket = registry.newId()
     const isReturning = this.#isReturning(node, process)
     this.#holders.set(foldCase(node), {
@@ -111,7 +114,6 @@ export class SyncTickets implements AgentSync {
     await raft.readBarrier(this.#holdMs)
     await raft.waitApplied(lastIndex, this.#holdMs)
     this.noteNodeId(node, nodeId)
-    const agent = { id: nodeId, address: member?.host ?? '' }
     const lacksNode = this.#parts.isOutsideDefault && !isAgentsNode(registry.state.catalog, node, agent)
     if (lacksNode && this.#isLive(node, process) && !mayWriteNode()) await this.#addNode(node)
     const namespaces = this.#parts.namespacesOf?.(node, agent) ?? []
@@ -211,7 +213,7 @@ export class SyncTickets implements AgentSync {
     if (isAgentsNode(catalog, node, { id: nodeId, address }) || this.#takenOver.has(stored)) return
     this.#takenOver.add(stored)
     log?.warn(
-      'an agent takes over an external node of the same name, and may remove its services; if they are different hosts, rename one and register the services again',
+      'an agent takes over an external node of the same name; services that are not registered with that agent may be removed',
       { node, external: stored.address, agent: address },
     )
   }

@@ -108,6 +108,21 @@ export const starts = {
     for (let at = 10; at <= 24; at++) expect(traffic.of(ip(at)), 'one sync').toEqual(oneSync)
   },
 
+  "an agent with an external node's name leaves it alone, and says so": async (site) => {
+    const server = site.single('s1', 1).start()
+    await server.write('value')
+    const external = { Node: 'db', Address: '192.0.2.1', Service: { Service: 'postgres' } }
+    await server.ask('PUT', 'catalog/register', JSON.stringify(external))
+    const before = await server.json('catalog/node/db')
+    const namesake = site.client('db', 10, [1]).start(withService('web'))
+    await namesake.raises('node-name-taken')
+    await site.world.sleep(40_000)
+    expect(await server.conditions()).not.toContain('health-outdated')
+    expect(await server.json('catalog/node/db')).toEqual(before)
+    await server.ask('PUT', 'catalog/deregister', '{ "Node": "db" }')
+    await untilHealthy(site, server, 'web', 1)
+  },
+
   'hosts that crash together return promptly, without the instances that they have lost': async (site) => {
     const server = await settledServers(site)
     const hosts = startStorm(site, 10)

@@ -175,6 +175,7 @@ const byErrorCode: Readonly<Record<string, Refusal['code']>> = {
   'limits.state-quota': 'over-quota',
   'api.bad-request': 'conflict',
   'sync.ticket-void': 'void-ticket',
+  'sync.name-taken': 'name-taken',
   'raft.no-leader': 'no-leader',
   'catalog.unknown-id': 'absent',
   'api.failed': 'conflict',

@@ -135,7 +135,8 @@ export class SyncMachine {
 
   /** A missing leader affects all agents alike, so it does not mean that this one is cut off. */
   get isCutOff(): boolean {
-    return this.isUnanswered && this.#schedule.lastRefusal?.code !== 'no-leader'
+    const code = this.#schedule.lastRefusal?.code
+    return this.isUnanswered && code !== 'no-leader' && code !== 'name-taken'
   }
 
   mayBeHidden(serviceId: string): boolean {
@@ -148,7 +149,10 @@ export class SyncMachine {
 
   conditions(): readonly Condition[] {
     const effect = 'so it may show the wrong health status for this node'
-    const { isDenialLasting, readDenial } = this.#schedule
+    const { isDenialLasting, readDenial, lastRefusal, failures } = this.#schedule
+    // The first refusals may only mean that the leader does not know this agent's address yet.
+    if (lastRefusal?.code === 'name-taken' && failures >= quietFailures)
+      return [{ code: 'node-name-taken', message: lastRefusal.reason }]
     // A lasting denial of the agent's own token comes first. A brief one may only mean that the token is new.
     if (!isDenialLasting) return this.#denials.conditions(effect)
     const message = `the catalog rejects this agent's token (${readDenial?.reason}), ${effect}; run 'proconsul acl set-agent-token agent TOKEN'`

@@ -148,6 +148,8 @@ export type RefusalCode =
   | 'absent'
   | 'no-leader'
   | 'void-ticket'
+  /** An external node has this agent's name. */
+  | 'name-taken'
   /** The catalog has rejected the change for another reason, such as an invalid field or a node name that is taken. */
   | 'conflict'
   /** Anything else, including a timeout. The change may have taken effect. */
