@@ -42,13 +42,7 @@ interface AdviceContext {
   readonly held: { has(checkId: string): boolean }
 }
 
-export function adviseOnTags(
-  log: Logger,
-  service: string,
-  { isReplaced }: { readonly isReplaced: boolean },
-): void {
-  const remedy = isReplaced
-    ? "they date from before this host was reinstalled, and the next 'proconsul reload' replaces them"
-    : 'unless they are an override, correct them with /v1/catalog/register'
+export function adviseOnTags(log: Logger, service: string): void {
+  const remedy = 'unless they are an override, correct them with /v1/catalog/register'
   log.warn(`the catalog keeps other tags than this service's file has; ${remedy}`, { service })
 }

@@ -14,8 +14,6 @@ export interface DefinedTags {
   readonly id: string
   readonly inFile: Tags
   readonly isPending: boolean
-  /** The catalog's tags come from the host that had this node's name before. */
-  readonly isInherited?: boolean | undefined
 }
 
 export const withRegisteredTags = (service: LocalService): LocalService =>
@@ -26,13 +24,10 @@ export class OwnTags {
   readonly pending: Set<string>
   /** The IDs of the services from files that had no saved record. Other tags in the catalog may be an override, or an older file's. */
   readonly unrecorded = new Set<string>()
-  /** The IDs of the services whose next reload sets their tags. */
-  readonly inherited: Set<string>
   readonly #inFiles: Map<string, Tags>
 
   constructor(registered: readonly string[], defined: readonly DefinedTags[]) {
     this.pending = new Set([...registered, ...defined.flatMap(({ id, isPending }) => (isPending ? id : []))])
-    this.inherited = new Set(defined.flatMap(({ id, isInherited }) => (isInherited ? id : [])))
     this.#inFiles = new Map(defined.map(({ id, inFile }) => [id, inFile]))
   }
 
@@ -53,18 +48,9 @@ export class OwnTags {
     }
     this.#inFiles.set(id, tags)
     if (copy && before && same(before, tags)) return { ...service, tags: copy }
-    this.inherited.delete(id)
     if (copy) this.pending.add(id)
     else this.unrecorded.add(id)
     return service
-  }
-
-  /**
-   * Makes the files of inherited tags count as edited. A start must not do that: an agent's container can lose its data directory while the
-   * promoted database beside it keeps running, and the file would demote that.
-   */
-  beginReload(): void {
-    for (const id of this.inherited) this.#inFiles.delete(id)
   }
 
   forget(id: string): void {
@@ -73,29 +59,21 @@ export class OwnTags {
   }
 
   #forgetFile(id: string): void {
-    for (const each of [this.#inFiles, this.unrecorded, this.inherited]) each.delete(id)
+    for (const each of [this.#inFiles, this.unrecorded]) each.delete(id)
   }
 
   recordOf(id: string): DefinedTags | undefined {
     const inFile = this.#inFiles.get(id)
-    return (
-      inFile && {
-        id,
-        inFile,
-        isPending: this.pending.has(id),
-        isInherited: this.inherited.has(id) || undefined,
-      }
-    )
+    return inFile && { id, inFile, isPending: this.pending.has(id) }
   }
 }
 
 export function readDefinedTags(json: unknown): DefinedTags | undefined {
-  const { id, inFile, isPending, isInherited } = membersOf(json)
+  const { id, inFile, isPending } = membersOf(json)
   if (typeof id !== 'string' || !Array.isArray(inFile)) return undefined
   return {
     id,
     inFile: inFile.map((tag) => text(tag)),
     isPending: isPending === true,
-    isInherited: isInherited === true,
   }
 }

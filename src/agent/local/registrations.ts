@@ -160,7 +160,6 @@ export class Registrations {
     this.checks.settings = settings
     this.#node = { ...this.#node, meta: nodeMeta }
     for (const id of services) this.expired.delete(id)
-    this.tags.beginReload()
     const changed = this.#define(definitions, next, this.table.registered)
     for (const check of next.checks.values()) this.checks.set(check, { isSignOfLife: false })
     this.table.notify()
@@ -238,8 +237,9 @@ export class Registrations {
         if (registeredTags && !same(tags, registeredTags)) this.adoptTags(id, registeredTags)
       } else if (this.tags.unrecorded.has(id) && !this.tags.pending.has(id)) {
         if (found && same(found, tags)) continue
-        if (found) adviseOnTags(this.#parts.log, id, { isReplaced })
-        if (isReplaced) this.tags.inherited.add(id)
+        // A reinstalled host must not inherit its predecessor's role, such as `primary`.
+        if (isReplaced) this.tags.pending.add(id)
+        else if (found) adviseOnTags(this.#parts.log, id)
         this.#saver.saveLater('service', id)
       }
     }

@@ -133,13 +133,11 @@ test.each([
   ['a heartbeat restores an instance from a file', `${promotedFile}, expire, heartbeat`, 'standby'],
   ['a restored instance is promoted again', `${promoted}, expire, heartbeat, sync, override again`, 'again'],
   ['a backup is restored', `${promoted}, backup, override later, sync, restore`, 'primary'],
-  ['a reinstall', `${reinstalled}, start`, 'v1'],
-  ['a reinstall and a restart', `${reinstalled}, start, stop, start`, 'v1'],
-  ['a reinstall and a reload', `${reinstalled}, start, reload`, 'v2'],
-  ['a reinstall and a reload, after a restart', `${reinstalled}, start, stop, start, reload`, 'v2'],
-  ['a reinstall and a reload, with a narrow token', `${reinstalled}, token narrow, start, reload`, 'v2'],
-  ['a reinstall and a reload, ahead of the leader', `${wiped}, new-id, start, reload`, 'v2'],
-  ['the second reload after a reinstall', `${reinstalled}, start, reload, override primary, sync, reload`, 'primary'],
+  ['a reinstall', `${reinstalled}, start`, 'v2'],
+  ['a reinstall of a promoted host', `${promotedFile}, stop, wipe, new-id, leader-stores-id, start`, 'standby'],
+  ['a reinstall, with a narrow token', `${reinstalled}, token narrow, start`, 'v2'],
+  ['a reinstall, ahead of the leader', `${wiped}, new-id, start`, 'v2'],
+  ['an override after a reinstall', `${reinstalled}, start, override primary, sync, reload, stop, start`, 'primary'],
   ['a reinstall that inherited nothing', `${reinstalled}, file v1, start, override primary, sync, reload`, 'primary'],
   ['new tags, the same node ID and no record', `${wiped}, start, reload`, 'v1'],
 ])('%s', async (_, story, tag) => {
@@ -148,7 +146,7 @@ test.each([
 
 test.each([
   [`${wiped}, start`, ['/v1/catalog/register']],
-  [`${reinstalled}, start`, ['reload']],
+  [`${reinstalled}, start`, []],
   [`${wiped}, file v1, start`, []],
   [`${promotedFile}, stop, start`, []],
 ])('after "%s", the warnings advise %j', async (story, remedies) => {

@@ -199,6 +199,8 @@ export class AntiEntropy implements CatalogSync {
       case 'first-read':
         return registrations.reviewTags(effect)
       case 'adopt-tags':
+        // `first-read`, which comes in the same step, may just have made the agent's own tags due.
+        if (registrations.tags.pending.has(effect.serviceId)) return
         return registrations.adoptTags(effect.serviceId, effect.tags)
       case 'tags-acknowledged':
         return registrations.acknowledgeTags(effect.serviceId, effect.tags)
