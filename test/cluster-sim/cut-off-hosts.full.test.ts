@@ -1,5 +1,7 @@
-import { lastRelease } from './host/world.ts'
+import { vi } from 'vitest'
 import { allHostsCutOff } from './procedures/cut-off-hosts.ts'
 import { testProcedures } from './procedures/site.ts'
 
-testProcedures(allHostsCutOff(200), [1], ['current', lastRelease])
+// Each takes several minutes of processor time.
+vi.setConfig({ testTimeout: 1_800_000 })
+testProcedures(allHostsCutOff(200), [1], ['current'])

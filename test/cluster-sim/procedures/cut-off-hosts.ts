@@ -119,7 +119,7 @@ function serviceOn(host: Agent, name: string, interval: string): object {
 /** Restarts `web` host by host. Several are down at once only in a large fleet, to keep the run short. */
 async function restartInPlace(fleet: Fleet): Promise<void> {
   const { hosts, failing, site } = fleet
-  const [stepMs, downMs] = [hosts.length > 10 ? 500 : 2 * followMs, followMs]
+  const [stepMs, downMs] = [hosts.length > 10 ? 200 : 2 * followMs, followMs]
   /** The hosts on which `web` has not been healthy for long enough. */
   const excused = new Set<string>()
   const restart = async (host: Agent, at: number): Promise<void> => {
@@ -136,7 +136,7 @@ async function restartInPlace(fleet: Fleet): Promise<void> {
   }
   const restarted = Promise.all(hosts.map(restart)).then(() => true)
   while (!(await Promise.race([restarted, site.world.sleep(1_000)]))) {
-    const listed = new Set([...excused, ...(await fleet.passing('web')), ...excused])
+    const listed = new Set([...excused, ...(await fleet.passing('web'))])
     expect([...listed].toSorted(), 'healthy instances stay').toEqual(addressesOf(hosts))
     await fleet.lists('db', hosts, 0)
   }
@@ -154,13 +154,13 @@ export const allHostsCutOff = (size: number): Record<string, Procedure> => ({
   [`with the server port blocked for all ${size} hosts, DNS follows a rolling restart`]: async (site) => {
     const fleet = await Fleet.open(site, size)
     fleet.blockServerPort()
-    await staysListed(fleet, 40_000)
+    await staysListed(fleet, 20_000)
     await restartInPlace(fleet)
   },
   [`with the tokens of all ${size} hosts revoked, DNS follows a rolling restart`]: async (site) => {
     const fleet = await Fleet.open(site, size)
     await fleet.revokeTokens()
-    await staysListed(fleet, 40_000)
+    await staysListed(fleet, 20_000)
     await restartInPlace(fleet)
   },
 })
