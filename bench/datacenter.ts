@@ -2,7 +2,7 @@
  * Measures three real servers among thousands of simulated hosts, at rest and on their worst day. This needs root.
  *
  *     node scripts/run.mjs bench/datacenter.ts [--hosts=1000] [--only=production] [--rest=30] [--idle=240] [--away=120] [--starts=25]
- *                                              [--multiplier=1] [--phases=idle,third,leader,agent,joins,servers]
+ *                                              [--multiplier=1] [--phases=idle,third,leader,agent,joins,servers] [--release=0.11.0]
  *
  * `--only` names the set-ups, each of which gets a column:
  *
@@ -13,10 +13,12 @@
  * - `production`: `secured` with ten namespaces, and a token with a node identity for each host.
  * - `node-prefix`: `production` with tokens that may only read the nodes with a prefix.
  *
+ * `--release` runs the servers and the real client agent of that release. The simulated hosts always run this clone.
+ *
  * Each phase also prints its results to the standard error.
  */
 import { createServer } from 'node:http'
-import { ourBundle } from './bundles.ts'
+import { chosenRelease, ourBundle } from './bundles.ts'
 import { BenchCluster } from './clusters.ts'
 import { Datacenter } from './datacenter/datacenter.ts'
 import { withLoad } from './datacenter/load.ts'
@@ -77,7 +79,7 @@ async function compare(): Promise<void> {
       `--only=${names.join()} compares unequal work: Consul's simulated hosts have no TLS, tokens, namespaces or discovery; use --only=plain,consul`,
     )
   }
-  process.env['PROCONSUL'] ??= ourBundle()
+  process.env['PROCONSUL'] ??= Object.values(chosenRelease())[0] ?? ourBundle()
   const columns: Rows[] = []
   for (const name of names) columns.push(await inOwnNetwork<Rows>(name))
   const print = (first: string, cells: readonly (string | undefined)[]): void =>

@@ -125,7 +125,7 @@ async function failThird(datacenter: Datacenter): Promise<number> {
   )
 }
 
-/** All start at once. The time covers gossip, their syncs and the leader's writes, until a follower lists them as healthy. */
+/** All start at once. The time covers gossip, their syncs and the leader's writes, until a follower lists every instance as healthy. */
 async function returnThird(datacenter: Datacenter, follower: BenchAgent): Promise<Rows> {
   const { cluster, hosts } = datacenter
   const { confirmed } = hosts
