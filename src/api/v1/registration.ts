@@ -12,7 +12,8 @@ import { badRequest, failure, type RegistryError } from '../../base/failure.ts'
 import { exactHeader } from '../../ports/route.ts'
 import type { DeregisterCommand, RegisterCommand } from '../../state/commands/command.ts'
 import type { StateReader } from '../../state/reader.ts'
-import type { CheckData } from '../../state/records.ts'
+import { serfHealth } from '../../state/catalog/serf-health.ts'
+import type { CheckData, Labels } from '../../state/records.ts'
 import type { Call } from '../call.ts'
 import type { QueryString } from '../query-string.ts'
 import { jsonReply } from '../replies.ts'
@@ -120,7 +121,8 @@ export function register(context: RegistryContext, { request, query, rights }: C
     ? readExactRegistration(request.body)
     : decodeBody(request.body, readRegistration)
   refuseBadNode(body)
-  const { ID, Node, Address, TaggedAddresses, NodeMeta: Meta } = body
+  const { ID, Node, Address, TaggedAddresses } = body
+  const Meta = body.NodeMeta ?? (body.SkipNodeUpdate ? undefined : monitoredMeta(state, body))
   const node = nodeOf({ ID, Node, Address, TaggedAddresses, Meta })
   refuseOtherDatacenter(context, body.Datacenter)
   const { Service: service, Check: single, Checks: several } = body
@@ -150,6 +152,22 @@ export function register(context: RegistryContext, { request, query, rights }: C
     asSynced(results ? { ...command, checks: results } : command, request, state),
   )
 }
+
+/**
+ * In Consul, a registration without `NodeMeta` removes the node's metadata. But that is what tells the servers, or
+ * consul-esm, to run the checks of an external node. Adding a second service would freeze the health of the first.
+ * The pairs that mark such a node are a setting, so a check with a target counts as a sign too.
+ */
+function monitoredMeta(state: StateReader, { Node, Check, Checks }: Registration): Labels | undefined {
+  const meta = state.catalog.nodeRecord(Node)?.meta
+  if (!meta || state.catalog.check(Node, serfHealth)) return undefined
+  if (meta['external-node'] === 'true') return meta
+  const given = (Check ? [...Checks, Check] : Checks).map((check) => checkOfNode(check, Node))
+  return [...given, ...state.registeredChecks(Node).run().value].some(hasTarget) ? meta : undefined
+}
+
+const hasTarget = ({ definition }: CheckData): boolean =>
+  ['HTTP', 'TCP', 'UDP', 'GRPC', 'H2PING'].some((kind) => definition[kind])
 
 /**
  * Adds what an agent's sync asks for. `byAgent` marks the entries as owned by that agent.

@@ -269,6 +269,7 @@ test('an external node that loses its marker is reported until it has it again',
   expect(
     await abandonedAfter({ NodeMeta, Check: { Name: 'port', Definition: { TCP: '10.1.4.2:1' } } }),
   ).toEqual([])
-  expect(await abandonedAfter({ Service: { Service: 'second' } })).toEqual(['port'])
+  expect(await abandonedAfter({ Service: { Service: 'second' } })).toEqual([])
+  expect(await abandonedAfter({ NodeMeta: { team: 'a' } })).toEqual(['port'])
   expect(await abandonedAfter({ NodeMeta })).toEqual([])
 })

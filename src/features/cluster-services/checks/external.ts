@@ -16,7 +16,7 @@ export type Marker = Readonly<Record<string, string>>
 export const isExternalNode = ({ meta }: NodeData, marker: Marker): boolean =>
   Object.entries(marker).every(([key, value]) => meta?.[key] === value)
 
-/** A registration without `NodeMeta` removes the marker, and the checks of the node then keep their status forever. */
+/** A registration with other `NodeMeta` removes the marker, and the checks of the node then keep their status forever. */
 export function isAbandoned(
   { catalog }: StateReader,
   { node, id, createIndex }: CheckRecord,
@@ -37,7 +37,7 @@ export function abandonedConditions(checks: readonly CheckRecord[], marker: Mark
   const pairs = Object.entries(marker).map((pair) => pair.join('='))
   const message =
     `checks keep their last status, because their node has lost the metadata ${pairs.join(', ')}: ${checks.length}, such as ` +
-    `${JSON.stringify(check.id)} of ${JSON.stringify(check.node)}; register the node with that NodeMeta again, and send it or SkipNodeUpdate with each service`
+    `${JSON.stringify(check.id)} of ${JSON.stringify(check.node)}; register the node with that NodeMeta again`
   return [{ code: 'external-checks-stopped', message }]
 }
 
