@@ -111,8 +111,8 @@ export interface RestorableInstance {
   /** The instance, and its sidecar if it has one. */
   readonly services: readonly [ServiceData, ...ServiceData[]]
   readonly checkIds: readonly string[]
-  /** The instance's IP address, if its last heartbeat came from there. */
-  readonly ownSender: string | undefined
+  /** Where the instance was. Empty if that is this agent's address. */
+  readonly address: string
   /** Without a secret, the registration keeps its token. */
   restore(secret: string | undefined): Promise<void>
   forget(): Promise<void>
@@ -157,14 +157,8 @@ export interface LocalAgent {
    * `check web-up`: their tokens lack a permission.
    */
   denials(): ReadonlyMap<string, string>
-  /** Sets the status of a TTL check, for all services that registered one with this ID, or just for those listed in `only`. `sender` is an IP address. */
-  updateCheck(
-    id: string,
-    status: CheckStatus,
-    output: string,
-    only?: readonly string[],
-    sender?: string,
-  ): UpdateOutcome
+  /** Sets the status of a TTL check, for all services that registered one with this ID, or just for those listed in `only`. */
+  updateCheck(id: string, status: CheckStatus, output: string, only?: readonly string[]): UpdateOutcome
   /**
    * Runs a check ahead of its interval, and resolves when the result is `settled`. Resolves with undefined if the check
    * probes nothing, or is removed or replaced in the meantime.

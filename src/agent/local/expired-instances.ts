@@ -16,8 +16,6 @@ export interface ExpiredInstance {
   readonly removedAtMs: number
   /** The check whose TTL expired. */
   readonly checkId: string
-  /** The instance's IP address, if its last heartbeat came from there. */
-  readonly ownSender: string | undefined
   /** The instance, and its sidecar if it has one. */
   readonly services: readonly [LocalService, ...LocalService[]]
   readonly checks: readonly HeldCheck[]

@@ -174,15 +174,9 @@ export class LocalServices implements LocalAgent {
     return this.#checks.sharersOf(id)
   }
 
-  updateCheck(
-    id: string,
-    status: CheckStatus,
-    output: string,
-    only?: readonly string[],
-    sender = '',
-  ): UpdateOutcome {
+  updateCheck(id: string, status: CheckStatus, output: string, only?: readonly string[]): UpdateOutcome {
     const ids = only ?? this.#checks.sharersOf(id).map((check) => check.id)
-    const outcomes = ids.map((each) => this.#checks.report(each, status, output, sender))
+    const outcomes = ids.map((each) => this.#checks.report(each, status, output))
     return updateOutcomes.find((outcome) => outcomes.includes(outcome)) ?? 'unknown'
   }
 
@@ -200,10 +194,11 @@ export class LocalServices implements LocalAgent {
     // The heartbeat for a shared ID may come from the instance that is still registered.
     if (kind === 'check' && this.#checks.sharersOf(id).length > 0) return []
     const found = kind === 'check' ? expired.withCheck(id) : [expired.get(id) ?? []].flat()
+    const ownAddress = this.catalogSync.registrations().node.address
     return found.map((instance) => ({
       services: instance.services,
       checkIds: instance.checks.map(({ data }) => data.id),
-      ownSender: instance.ownSender,
+      address: instance.services[0].address === ownAddress ? '' : instance.services[0].address,
       restore: (secret) => registrations.restore(instance, secret),
       forget: () => registrations.forgetExpired(instance.services[0].id),
     }))

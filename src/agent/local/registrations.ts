@@ -6,7 +6,6 @@ import { failure } from '../../base/failure.ts'
 import { Listeners } from '../../base/listeners.ts'
 import { maintenanceCheckId } from '../../base/rules/check-ids.ts'
 import type { Ending } from '../../base/rules/ending.ts'
-import { ownSenderOf } from '../../base/rules/expired-instances.ts'
 import type { Definitions } from '../../config/definitions.ts'
 import type { CheckDefinition, ServiceRegistration } from '../../ports/local-services.ts'
 import { ownerOf } from '../../state/container-marks.ts'
@@ -335,8 +334,7 @@ export class Registrations {
         ...checkIds.flatMap((id) => this.#tokenOf('check', id)),
       ])
       const checks = checkIds.flatMap((id) => this.checks.held(id) ?? [])
-      const ownSender = ownSenderOf(service.address, this.checks.lastSenderOf(checkId))
-      this.expired.add({ removedAtMs: this.#parts.wallNowMs(), checkId, ownSender, services, checks, tokens })
+      this.expired.add({ removedAtMs: this.#parts.wallNowMs(), checkId, services, checks, tokens })
     }
     this.#inBackground(this.removeService(serviceId, givenUp))
   }

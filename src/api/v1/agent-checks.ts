@@ -6,7 +6,6 @@ import { warningsHeaders } from '../../base/warnings-header.ts'
 import type { CheckData, CheckStatus } from '../../state/records.ts'
 import type { AgentContext, OwnerContext } from '../agent-context.ts'
 import type { Call } from '../call.ts'
-import { callerOf } from '../caller-address.ts'
 import { checkFields } from '../filter/fields.ts'
 import { filterInSteps } from '../../base/steps.ts'
 import { filterOf } from '../filter/filter.ts'
@@ -155,7 +154,7 @@ async function setStatus(
   const saved = restored?.catch(() => {})
   if (restored && !local.checksForUpdate(id).some(({ type }) => type === 'ttl')) await restored
   const only = call.rights.authorizer && writableChecks(context, id, call.rights)
-  const outcome = local.updateCheck(id, status, output, only, callerOf(call.request))
+  const outcome = local.updateCheck(id, status, output, only)
   if (outcome === 'unknown') throw unknownCheck(id)
   if (outcome === 'not-ttl') {
     throw failure('api.failed', { reason: `CheckID ${JSON.stringify(id)} does not have associated TTL` })

@@ -1,10 +1,10 @@
 /** Requests about an instance that was deregistered because its TTL had expired. Callers without permission learn nothing of it. */
+import { networkInterfaces } from 'node:os'
 import { isFailure } from '../../base/failure.ts'
-import { isSuccessor } from '../../base/rules/expired-instances.ts'
 import type { RestorableInstance } from '../../ports/local-services.ts'
 import type { OwnerContext } from '../agent-context.ts'
 import type { Call } from '../call.ts'
-import { callerOf } from '../caller-address.ts'
+import { callerOf, normalIp } from '../caller-address.ts'
 import { tokenOf, type Rights } from '../rights.ts'
 import { requireOwnNames } from './catalog-rights.ts'
 import { requireOwner } from './check-rights.ts'
@@ -17,10 +17,21 @@ export function restoreByHeartbeat(
   const found = context.local.restorable?.('check', rest).filter((each) => mayRegister(context, rights, each))
   if (!found?.length) return undefined
   // Instances that share the check ID return together, because one that is registered takes all later heartbeats.
-  if (found.every(({ ownSender }) => isSuccessor(callerOf(request), ownSender))) return undefined
+  if (!found.some(({ address }) => isStillAt(address, callerOf(request)))) return undefined
   // An operator's token must not end up in a registration.
   const secret = rights.allows('acl', 'write') ? undefined : tokenOf(request)
   return Promise.all(found.map(async (each) => each.restore(secret)))
+}
+
+/**
+ * Some clients send a heartbeat first, and register only if it fails. After a move to another address, that heartbeat
+ * would restore the dead one, and keep it alive. Behind NAT, the sender does not show such a move. So an IP address is
+ * restored only if it is the sender's or this host's. A host name leads to wherever the instance is now.
+ */
+function isStillAt(address: string, sender: string): boolean {
+  const ip = normalIp(address)
+  if (ip === undefined || ip === sender || ip.startsWith('127.')) return true
+  return Object.values(networkInterfaces()).some((all) => all?.some((own) => normalIp(own.address) === ip))
 }
 
 /** After a deregistration, no heartbeat restores the instance. Undefined if there is none. */

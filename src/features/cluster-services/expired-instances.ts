@@ -2,7 +2,7 @@
 import type { HeldCheck } from '../../agent/local/checks/held-check.ts'
 import { masked, needsConfirmation } from '../../agent/local/checks/masks.ts'
 import { maintenanceCheckId } from '../../base/rules/check-ids.ts'
-import { endpointOf, ownSenderOf, restorableMs } from '../../base/rules/expired-instances.ts'
+import { endpointOf, restorableMs } from '../../base/rules/expired-instances.ts'
 import type { Registry } from '../../ports/registry.ts'
 import type { LeaderTask } from '../../server/leader/task-loop.ts'
 import type { CheckData, ServiceData } from '../../state/records.ts'
@@ -35,8 +35,6 @@ interface Definition {
   readonly service: ServiceData
   readonly checks: readonly HeldCheck[]
   readonly maintenance: CheckData | undefined
-  /** The instance's IP address, if its last heartbeat came from there. */
-  readonly ownSender: string | undefined
 }
 
 export function definitionOf(row: ExpiredRow): Definition {
@@ -51,7 +49,6 @@ export function planExpiry(
   state: View,
   { id: checkId, serviceId: id }: CheckData,
   nowMs: number,
-  lastSender?: string,
 ): ExpireCommand | ChangeCommand {
   const [change, instance] = [planEviction(state, id), instanceOf(state, id)]
   if (!instance) return change
@@ -68,7 +65,6 @@ export function planExpiry(
     service: serviceDataOf(instance),
     checks,
     maintenance: maintenance && checkDataOf(maintenance),
-    ownSender: ownSenderOf(instance.address || claim.host, lastSender),
   }
   const endpoint = endpointOf(instance, claim.host) ?? ''
   const row = { id, checkId, ...claim, endpoint, removedAtMs: nowMs, definition: JSON.stringify(definition) }

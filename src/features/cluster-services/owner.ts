@@ -147,11 +147,11 @@ export class ClusterOwner implements ServiceOwner {
   restorable(kind: Subject['kind'], id: string): readonly RestorableInstance[] {
     const { registry, caller } = this.#parts
     return restorableAs(this.#view, { kind, id }, caller, registry.nowMs()).map((row) => {
-      const { service, checks, ownSender } = definitionOf(row)
+      const { service, checks } = definitionOf(row)
       return {
         services: [service],
         checkIds: checks.map(({ data }) => data.id),
-        ownSender,
+        address: service.address || row.host,
         restore: () => this.#restore(row),
         // Without a stamp, because its receipt would be replayed as a successful deregistration.
         forget: () => this.#write(planForgetting([row]), { isStamped: false }),
@@ -211,8 +211,7 @@ export class ClusterOwner implements ServiceOwner {
     const reporting = checks.filter(({ type }) => type === 'ttl')
     if (reporting.length === 0) return checks.length === 0 ? 'unknown' : 'not-ttl'
     const { heartbeats } = this.#parts.leading()
-    for (const check of reporting)
-      this.#reports.push(heartbeats.report(check, { status, output }, this.#parts.caller))
+    for (const check of reporting) this.#reports.push(heartbeats.report(check, { status, output }))
     return 'updated'
   }
 

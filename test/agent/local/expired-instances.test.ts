@@ -16,7 +16,7 @@ async function expired(dataDir?: string): Promise<World> {
   const other = aDefinition(ttl(300_000), { id: 'other', status: 'passing' })
   const daily = aDefinition(ttl(26 * 3_600_000), { id: 'daily', status: 'passing' })
   await world.agent.registerService(aService('web', { address }), [heartbeat, other, daily], false, 'secret')
-  world.agent.updateCheck('beat', 'passing', '', undefined, address)
+  world.agent.updateCheck('beat', 'passing', '')
   await world.agent.setMaintenance('web', 'patching')
   await world.clock.advanceUntil(() => world.catalog.services.size === 0, 10_000)
   return world
@@ -38,12 +38,6 @@ test('after a restart, the instance returns with its token and maintenance, and 
     '_service_maintenance:web': 'critical',
   })
   expect(world.agent.tokens.forService('web')).toBe('secret')
-})
-
-test('the sender of its heartbeats is known after a restart', async () => {
-  const dataDir = await aDataDir()
-  await (await expired(dataDir)).agent.stop()
-  expect(restorable(await started(aWorld(dataDir)))).toMatchObject([{ ownSender: address }])
 })
 
 const replaceBy =

@@ -168,14 +168,16 @@ export class Programs {
 
   /** Sends a heartbeat. A program registers again only if its agent has had a reason to remove it. */
   async #keepRegistered(instance: Instance): Promise<void> {
-    const { id, host, check } = instance.definition
+    const { id, host, check, address } = instance.definition
     const { program } = instance.reality
     const registersAgain = program === 'healthy' && !this.#run.settings.registersOnce
     if (registersAgain && instance.mayBeRemoved && instance.requests === 0) this.publish(instance)
     if (check !== 'ttl' || program === 'dead') return
     const verb = program === 'healthy' ? 'pass' : 'fail'
     const line = `PUT /v1/agent/check/${verb}/service:${id}?note=${verb}`
-    if ((await host.ask(line, { token: secrets.programs })).status === 200) instance.noteContact()
+    // The program has no machine of its own, and only a heartbeat from its address restores it.
+    const headers = { 'x-forwarded-for': address }
+    if ((await host.ask(line, { token: secrets.programs, headers })).status === 200) instance.noteContact()
   }
 }
 

@@ -23,8 +23,9 @@ async function expired(registration: object = usual, { address = host } = {}): P
   return world
 }
 
+const from = (sender: string) => ({ 'x-forwarded-for': sender })
 const beat = async ({ send }: World, headers: Record<string, string> = {}): Promise<number> =>
-  (await send('PUT check/pass/beat', '', headers)).status
+  (await send('PUT check/pass/beat', '', { ...from(host), ...headers })).status
 const kept = ({ registry }: World): string[] =>
   registry.state
     .table(expiredTable)
@@ -51,7 +52,11 @@ test('only a passing heartbeat with a token for the service restores it', async 
   for (const verb of ['warn', 'fail']) expect((await world.send(`PUT check/${verb}/beat`)).status).toBe(404)
   await world.send('PUT service/deregister/a', '', foreign)
   expect([await beat(world, foreign), world.checks()]).toEqual([404, []])
-  await world.send('PUT check/update/beat', { Status: 'passing' }, { 'x-consul-token': 'shop' })
+  await world.send(
+    'PUT check/update/beat',
+    { Status: 'passing' },
+    { ...from(host), 'x-consul-token': 'shop' },
+  )
   expect(world.checks()).toEqual([`${host}/beat=passing`])
 })
 
@@ -178,11 +183,9 @@ test("a successor in the cluster gets the heartbeats of a server's own expired i
   expect([await beat(world), world.local.services().has('a')]).toEqual([200, false])
 })
 
-const from = (sender: string) => ({ 'x-forwarded-for': sender })
-
 describe.each([
   ['a cluster service', host],
-  ["an agent's service", server],
+  ["an agent's service", '10.9.0.7'],
 ])('%s', (_, own) => {
   /** An agent's reply waits for its sync, which needs the clock. */
   const beatFrom = async (world: World, sender: string): Promise<number> =>
@@ -192,7 +195,7 @@ describe.each([
     const world = await clusterWorld()
     await world.register('a', own, usual)
     for (const sender of senders) expect(await beat(world, from(sender))).toBe(200)
-    if (own === server) world.local.start()
+    if (own !== host) world.local.start()
     await world.pass(removalMs)
     expect([world.checks(), world.local.services().size]).toEqual([[], 0])
     return world
@@ -202,14 +205,11 @@ describe.each([
     [[own], own, 200],
     [[own], `::ffff:${own}`, 200],
     [[own], other, 404],
-    [[own], '127.0.0.2', 404],
-    [[own], '127.0.0.1', 200],
-    [[own], 'fd00::8', 200],
-    [[own], '', 200],
-    [[], other, 200],
-    [['10.9.0.1'], '10.9.0.2', 200],
-    [[own, '10.9.0.1'], other, 200],
-    [[own, ''], other, 200],
+    [[own], '127.0.0.1', 404],
+    [[own], '', 404],
+    [[], other, 404],
+    [['10.9.0.1'], '10.9.0.1', 404],
+    [['10.9.0.1'], '10.9.0.2', 404],
   ])('that expired after heartbeats from %j answers one from %j with %i', async (senders, sender, status) => {
     const world = await expiredAfter(senders)
     expect([await beatFrom(world, sender), await beatFrom(world, own)]).toEqual([status, 200])
@@ -225,6 +225,8 @@ describe.each([
 test.each([
   ['is at 127.0.0.1', ['127.0.0.1'], '127.0.0.1'],
   ['has no address of its own', [''], server],
+  ["has the agent's address", [server], server],
+  ['has a host name', ['shop.invalid'], server],
   ['shares its check ID with one at the sender', ['10.9.0.1', '10.9.0.2'], '10.9.0.1'],
 ])("another sender restores an agent's instance that %s", async (_, addresses, sender) => {
   const world = await clusterWorld()

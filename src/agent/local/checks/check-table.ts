@@ -91,10 +91,6 @@ export class CheckTable {
     return this.#results.get(id)?.status !== 'critical' || (live.lacksResult && !live.hasResult)
   }
 
-  lastSenderOf(id: string): string | undefined {
-    return this.#live.get(id)?.lastSender
-  }
-
   idsOf(serviceId: string): string[] {
     return [...this.#results.values()].filter((check) => check.serviceId === serviceId).map(({ id }) => id)
   }
@@ -179,12 +175,11 @@ export class CheckTable {
   }
 
   /** A heartbeat. */
-  report(id: string, status: CheckStatus, output: string, sender: string): UpdateOutcome {
+  report(id: string, status: CheckStatus, output: string): UpdateOutcome {
     const live = this.#live.get(id)
     if (!live) return 'unknown'
     if (live.held.action?.kind !== 'ttl') return 'not-ttl'
     live.noteReport()
-    live.lastSender = sender
     const isNews = this.#note(id, {
       status,
       output: cutOutput(output, outputLimit(this.settings, live.held)),

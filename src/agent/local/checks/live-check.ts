@@ -32,8 +32,6 @@ const nothing = (): void => {}
  */
 export class LiveCheck {
   readonly held: HeldCheck
-  /** The IP address that the last heartbeat came from; empty if it is unknown. */
-  lastSender = ''
   readonly #parts: LiveCheckParts
   #results: ResultCounter
   #stopped = false

@@ -193,7 +193,7 @@ function readSidecarPort(json: unknown): readonly [string, number] | undefined {
 }
 
 function readExpired(json: unknown): ExpiredInstance | undefined {
-  const { removedAtMs, checkId, ownSender, services, checks } = membersOf(json)
+  const { removedAtMs, checkId, services, checks } = membersOf(json)
   if (typeof removedAtMs !== 'number' || !Array.isArray(services) || !Array.isArray(checks)) return undefined
   const tokens = new Map<string, SavedToken>()
   const [service, ...sidecars] = services.flatMap((each) => serviceIn(each, tokens) ?? [])
@@ -203,7 +203,6 @@ function readExpired(json: unknown): ExpiredInstance | undefined {
   return {
     removedAtMs,
     checkId: text(checkId),
-    ownSender: text(ownSender) || undefined,
     services: [service, ...sidecars],
     checks: held,
     tokens,

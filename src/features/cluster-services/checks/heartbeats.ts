@@ -46,8 +46,6 @@ export class Heartbeats {
   readonly #renewedAtMs = new Map<string, number>()
   /** The failure reasons by check ID, for checks that are not passing. */
   readonly #reasons = new Map<string, Reason>()
-  /** The IP address that the last heartbeat came from, by check ID. */
-  readonly #senders = new Map<string, string>()
   readonly #writing = new Set<string>()
   #restores: number
   readonly #time: AwakeTime
@@ -79,11 +77,10 @@ export class Heartbeats {
   }
 
   /** Resolves once the status is in the catalog. */
-  report(check: CheckRecord, { status, output }: RunResult, sender: string): Promise<void> {
+  report(check: CheckRecord, { status, output }: RunResult): Promise<void> {
     const { board, writer, settings } = this.#parts
     this.#received.add(1)
     this.renew(check.id)
-    this.#senders.set(check.id, sender)
     const bytesMax = Math.min(
       board.jobs.get(keyOf(check))?.terms.outputBytesMax || Infinity,
       settings.outputBytesMax,
@@ -133,7 +130,6 @@ export class Heartbeats {
       this.#beganMs = this.#awakeMs
       this.#renewedAtMs.clear()
       this.#reasons.clear()
-      this.#senders.clear()
     }
     return this.#awakeMs
   }
@@ -157,9 +153,7 @@ export class Heartbeats {
       const isMasked = check.interval !== '' && clock.nowMs() < job.startingUntilMs
       // After an outage of the servers, or when its instance is restored, an application gets one TTL to report that it is healthy.
       if (isOverdue(job, clock.nowMs()) && nowMs - this.#beganMs >= ttlMs && !isMasked)
-        this.#once(job, () =>
-          writer.deregister(job, { isTtlExpired: isLate(), lastSender: this.#senders.get(check.id) }),
-        )
+        this.#once(job, () => writer.deregister(job, { isTtlExpired: isLate() }))
       else if (result && (isNews(check, result) || this.#isNewReason(check, result))) {
         const decide = (current: CheckRecord): Finding | undefined => {
           const now = current.modifyIndex === check.modifyIndex ? found() : undefined
@@ -188,7 +182,7 @@ export class Heartbeats {
 
   #forgetRemoved(): void {
     const rows = this.#parts.state.table(checkTable).rows()
-    for (const kept of [this.#renewedAtMs, this.#reasons, this.#senders])
+    for (const kept of [this.#renewedAtMs, this.#reasons])
       for (const id of kept.keys()) if (!rows.get(id)) kept.delete(id)
   }
 }

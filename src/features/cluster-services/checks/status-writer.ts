@@ -78,14 +78,14 @@ export class StatusWriter {
   }
 
   /** Removes the service of a check that has been critical for too long, unless the check has changed since. */
-  deregister({ key, check, isExternal }: Job, { isTtlExpired = false, lastSender = '' } = {}): Promise<void> {
+  deregister({ key, check, isExternal }: Job, { isTtlExpired = false } = {}): Promise<void> {
     const { registry, log } = this.#parts
     const { node, id, serviceId } = check
     return this.#inTurn(key, async () => {
       if (registry.state.catalog.check(node, id)?.modifyIndex !== check.modifyIndex) return
       const view = viewOf(registry.state)
       const plan = (): Command =>
-        isTtlExpired ? planExpiry(view, check, registry.nowMs(), lastSender) : planEviction(view, serviceId)
+        isTtlExpired ? planExpiry(view, check, registry.nowMs()) : planEviction(view, serviceId)
       const { result } = await registry.write(
         isExternal ? { type: 'deregister', node, serviceId, checkId: '' } : plan(),
       )

@@ -105,7 +105,8 @@ export class Member {
     if (!this.hasTtl || !this.isHealthy) return
     const sentMs = this.#run.world.nowMs
     const line = `PUT /v1/agent/check/pass/service:${this.id}`
-    if ((await this.agent.ask(line, { token: secrets.programs })).status === 200) this.seenMs = sentMs
+    const sending = { token: secrets.programs, headers: { 'x-forwarded-for': this.address } }
+    if ((await this.agent.ask(line, sending)).status === 200) this.seenMs = sentMs
   }
 
   async install(): Promise<void> {
