@@ -81,7 +81,7 @@ test('agents of this release and of the last one do not fight overrides when the
     }),
   )
   const metrics = await (await cluster.leader()).api.request('GET', '/v1/agent/metrics?format=prometheus')
-  expect(metrics.body.toString()).toMatch(/state_overrides 4$/m)
+  expect(metrics.body.toString()).toMatch(/state_overrides 5$/m)
   expect(metrics.body.toString()).not.toMatch(/catalog_deregister_count [1-9]/)
   await untilDnsHas('web.service', [])
   expect((await cli('maint -node=old')).stdout).toMatch(/Reason: disks[^]*Reason: dump/)

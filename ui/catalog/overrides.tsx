@@ -97,7 +97,11 @@ export function AbsentOverrides({
   actions: Actions
 }): ComponentChildren {
   const keys = new Set(present.map(keyOf))
-  const absent = overrides.all.filter((override) => !keys.has(keyOf(override)))
+  // The instances with a tag show its weights themselves.
+  const tagsInUse = new Set(overrides.all.flatMap(({ Origins }) => Origins['Weights']?.WithTag ?? []))
+  const absent = overrides.all.filter(
+    (override) => !keys.has(keyOf(override)) && !tagsInUse.has(override.WithTag ?? ''),
+  )
   if (absent.length === 0) return null
   return (
     <>
