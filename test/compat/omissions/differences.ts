@@ -33,6 +33,10 @@ export const differences: readonly Difference[] = [
     where: /^agent service \/ existing without ID: read1\.c[12]/,
   },
   {
+    why: 'A node with probed checks keeps its metadata, without which those checks would stop.',
+    where: /^catalog \/ existing without NodeMeta: read0\.Node\.Meta/,
+  },
+  {
     why: 'A sidecar without a passing weight has the default weights. Consul only shows them in the catalog.',
     where: /SidecarService\.Weights\.Passing: read0\.web-1-sidecar-proxy\.Weights\.\w+: \d -> 1$/,
   },
