@@ -174,10 +174,15 @@ export interface LocalAgent {
    * the catalog is updated later. Await it after `updateCheck`, before replying.
    */
   settled(): Promise<void>
+  /**
+   * Call it right after a registration. Resolves when the catalog has accepted or rejected it, however long that takes.
+   * Never resolves if the service is removed first, or if this is called again for it.
+   */
+  listed(serviceId: string): Promise<void>
 }
 
 /** What requests about individual services and checks need. It cannot list them, so the cluster can implement it too. */
-export interface ServiceOwner extends Omit<LocalAgent, 'services' | 'checks' | 'denials'> {
+export interface ServiceOwner extends Omit<LocalAgent, 'services' | 'checks' | 'denials' | 'listed'> {
   services(): Pick<ReadonlyMap<string, ServiceData>, 'get'>
   checks(): Pick<ReadonlyMap<string, CheckData>, 'get'>
 }

@@ -114,6 +114,10 @@ export class LocalServices implements LocalAgent {
     await Promise.all([this.#files?.states.written(), this.#sync.settled()])
   }
 
+  listed(serviceId: string): Promise<void> {
+    return this.#sync.listed(serviceId)
+  }
+
   denials(): ReadonlyMap<string, string> {
     return new Map([...this.#sync.denials(), ...this.table.reasons()])
   }

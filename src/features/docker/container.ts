@@ -149,6 +149,17 @@ export function remainsOf(inspection: Inspection): Container | undefined {
   return withOneOffRule(inspection, remains)
 }
 
+/** For a container that the engine has deleted, as with `--rm`. An event has its labels, but not its ports, so 0 stands for those. */
+export function remainsOfLabels(
+  id: string,
+  name: string,
+  labels: Readonly<Record<string, string>>,
+): Container | undefined {
+  const Labels = Object.fromEntries(Object.entries(labels).map(([key, value]) => [key, String(value)]))
+  const State = { Status: 'exited', StartedAt: '' }
+  return remainsOf({ Id: id, Name: name, State, Config: { Labels, ExposedPorts: { 0: {} } } })
+}
+
 export const stopSignalOf = ({ Config }: Inspection): number =>
   signalNumber(String(Config.StopSignal || 'TERM'))
 

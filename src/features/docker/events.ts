@@ -9,6 +9,8 @@ export interface ContainerEvent {
   readonly signal: string
   /** Only set for `die` events. */
   readonly exit: Exit
+  /** The container's labels, beside the event's own details. */
+  readonly attributes: Readonly<Record<string, string>>
 }
 
 interface EngineEvent {
@@ -57,15 +59,11 @@ function parseEvent(line: string): ContainerEvent | undefined {
     // In network events, the actor is the network in Docker, but the container in Podman.
     const id = (Type === 'network' && Actor?.Attributes?.['container']) || Actor?.ID
     if (!id) return undefined
-    const {
-      signal = '',
-      name = id,
-      containerExitCode,
-      exitCode: code = containerExitCode,
-    } = Actor?.Attributes ?? {}
+    const attributes = Actor?.Attributes ?? {}
+    const { signal = '', name = id, containerExitCode, exitCode: code = containerExitCode } = attributes
     const exitCode = isExitCode(Number(code)) ? Number(code) : undefined
     const action = synonyms.get(Action) ?? Action
-    return { id, action, signal: String(signal), exit: { name: String(name), exitCode } }
+    return { id, action, signal: String(signal), exit: { name: String(name), exitCode }, attributes }
   } catch {
     return undefined
   }

@@ -8,6 +8,7 @@ import type { ServiceData } from '../../state/records.ts'
 import type { Site } from './addresses.ts'
 import { crashCheck, crashCheckName, healthCheckId } from './checks.ts'
 import type { Container } from './container.ts'
+import { Crashes } from './crashes.ts'
 import { isNamed } from './labels.ts'
 import { ownerOf } from '../../state/container-marks.ts'
 import { type Plan, type PlannedService, planOf } from './plan.ts'
@@ -33,6 +34,8 @@ interface Applied {
   readonly container: Container
   readonly planned: PlannedService
   readonly token: string
+  /** Whether the catalog has yet to see the service. */
+  readonly listing: { isPending: boolean }
 }
 
 /** Changes within this time share one pass over all services. */
@@ -44,13 +47,13 @@ export class Reconciler {
   readonly #applied = new Map<string, Applied>()
   /** The exit reasons of the containers that have exited since the last pass. */
   readonly #endings = new Map<string, Ending>()
-  /** The IDs of the services that `reportCrash` is about to remove. */
-  readonly #crashed = new Set<string>()
+  readonly #crashes = new Crashes(() => this.#schedule())
   /** Containers whose services predate the agent's start. The services remain until the container has been inspected. */
   readonly unconfirmed: Set<string>
   readonly #stopListening: Stop
   #site: Site
   #cancelPass: Stop | undefined
+  #isStopped = false
 
   constructor(parts: ReconcilerParts, site: Site) {
     this.#parts = parts
@@ -59,9 +62,22 @@ export class Reconciler {
       [...parts.local.services().values()].flatMap((service) => ownerOf(service) ?? []),
     )
     this.#stopListening = parts.local.onServicesChanged(() => this.#schedule())
+    this.#resumeCrashes()
+  }
+
+  /** The agent has restarted before the catalog saw them. After a reboot, the same check has no output. */
+  #resumeCrashes(): void {
+    const { local } = this.#parts
+    const checks = local.checks()
+    for (const service of local.services().values()) {
+      const { name, output } = checks.get(healthCheckId(service.id)) ?? {}
+      if (ownerOf(service) && name === crashCheckName && output)
+        this.#holdAsCrashed(service, { cause: 'crashed', output })
+    }
   }
 
   stop(): void {
+    this.#isStopped = true
     this.#stopListening()
     this.#cancelPass?.()
   }
@@ -95,27 +111,21 @@ export class Reconciler {
     return [...this.#applied.values()].some(({ container }) => container.id === containerId)
   }
 
-  /**
-   * The history only sees instances through the catalog. If a container crashes before it is registered,
-   * its services are therefore registered as critical and then removed.
-   */
+  /** For a container that has crashed before it was registered. */
   reportCrash(container: Container, ending: Ending): void {
-    const { local, token } = this.#parts
+    const { local } = this.#parts
     for (const { service } of planOf(container, this.#site).services) {
-      const { id } = service
-      if (local.services().has(id) || local.checks().has(healthCheckId(id))) continue
-      const check = crashCheck(id, ending.output)
-      this.#crashed.add(id)
-      const registered = local.registerService(service, [check.definition], false, token())
-      this.#reportResults({ checks: [check] })
-      const remove = (): void => {
-        this.#crashed.delete(id)
-        const present = local.services().get(id)
-        if (present && ownerOf(present) === container.id)
-          this.#inBackground(local.deregisterService(id, ending))
-      }
-      this.#inBackground(registered.then(() => local.settled()).finally(remove))
+      const isTaken = local.services().has(service.id) || local.checks().has(healthCheckId(service.id))
+      if (!isTaken) this.#holdAsCrashed(service, ending)
     }
+  }
+
+  #holdAsCrashed(service: ServiceData, ending: Ending): void {
+    const { local, token } = this.#parts
+    const check = crashCheck(service.id, ending.output)
+    const settled = this.#inBackground(local.registerService(service, [check.definition], true, token()))
+    this.#reportResults({ checks: [check] })
+    this.#crashes.add(service.id, ending, { settled, listed: local.listed(service.id) })
   }
 
   /** Also picks up a changed token. */
@@ -132,6 +142,7 @@ export class Reconciler {
   }
 
   #schedule(): void {
+    if (this.#isStopped) return
     this.#cancelPass ??= this.#parts.clock.after(batchMs, () => {
       this.#removeUnwanted()
       this.#endings.clear()
@@ -146,15 +157,34 @@ export class Reconciler {
     const wanted = new Set<string>()
     for (const [owner, { plan }] of this.#entries)
       for (const { service } of plan.services) wanted.add(`${owner} ${service.id}`)
+    const seenCrashes = this.#crashes.takeDue((id) => this.#isPlanned(id))
     for (const service of local.services().values()) {
-      const applied = this.#applied.get(service.id)
+      const { id } = service
+      const applied = this.#applied.get(id)
       const owner = ownerOf(service) ?? (applied?.planned.hasDefaultId ? applied.container.id : undefined)
-      if (!owner || this.unconfirmed.has(owner) || wanted.has(`${owner} ${service.id}`)) continue
-      if (!isDefined(service.id) && !this.#crashed.has(service.id))
-        this.#inBackground(local.deregisterService(service.id, this.#endings.get(owner)))
+      if (!owner || isDefined(id)) this.#crashes.forget(id)
+      else if (seenCrashes.has(id)) this.#remove(id, seenCrashes.get(id))
+      else if (!this.unconfirmed.has(owner) && !wanted.has(`${owner} ${id}`) && !this.#crashes.has(id))
+        this.#retire(service, this.#endings.get(owner))
     }
     for (const [id, { container }] of this.#applied)
-      if (!wanted.has(`${container.id} ${id}`)) this.#applied.delete(id)
+      if (!wanted.has(`${container.id} ${id}`) || this.#crashes.has(id)) this.#applied.delete(id)
+  }
+
+  #isPlanned(serviceId: string): boolean {
+    return this.#entries
+      .values()
+      .some(({ plan }) => plan.services.some(({ service }) => service.id === serviceId))
+  }
+
+  #retire(service: ServiceData, ending: Ending | undefined): void {
+    const isUnseen = this.#applied.get(service.id)?.listing.isPending === true
+    if (isUnseen && ending?.cause === 'crashed') this.#holdAsCrashed(service, ending)
+    else this.#remove(service.id, ending)
+  }
+
+  #remove(serviceId: string, ending: Ending | undefined): void {
+    void this.#inBackground(this.#parts.local.deregisterService(serviceId, ending))
   }
 
   /** Returns the services with registrator's IDs (`host:container:port`), keyed by container name. */
@@ -194,7 +224,7 @@ export class Reconciler {
     const { id } = planned.service
     const existing = local.services().get(id)
     const owner = existing && ownerOf(existing)
-    if (this.#crashed.has(id) || (owner && this.unconfirmed.has(owner))) return undefined
+    if ((existing && this.#crashes.has(id)) || (owner && this.unconfirmed.has(owner))) return undefined
     const holder = this.#holderOf(container, planned, existing)
     if (holder) {
       if (!owner) this.#release(id)
@@ -205,11 +235,14 @@ export class Reconciler {
     if (!existing && applied?.container.startedAt === container.startedAt && mayExpire(planned))
       return undefined
     if (existing && applied?.planned === planned && applied.token === token) return undefined
-    // The host has rebooted, or the agent has exited in the middle of `reportCrash`.
+    this.#crashes.forget(id)
+    // The host has rebooted.
     if (local.checks().get(healthCheckId(id))?.name === crashCheckName) this.#release(id)
-    this.#applied.set(id, { container, planned, token })
+    const listing = existing && applied ? applied.listing : { isPending: true }
+    this.#applied.set(id, { container, planned, token, listing })
     const definitions = planned.checks.map(({ definition }) => definition)
-    this.#inBackground(local.registerService(planned.service, definitions, false, token))
+    void this.#inBackground(local.registerService(planned.service, definitions, false, token))
+    if (listing.isPending) void local.listed(id).then(() => (listing.isPending = false))
     this.#reportResults(planned)
     return undefined
   }
@@ -238,7 +271,7 @@ export class Reconciler {
     const { local } = this.#parts
     this.#applied.delete(id)
     if (local.checks().get(healthCheckId(id))?.serviceId === id)
-      this.#inBackground(local.deregisterCheck(healthCheckId(id)))
+      void this.#inBackground(local.deregisterCheck(healthCheckId(id)))
   }
 
   #reportResults({ checks }: Pick<PlannedService, 'checks'>): void {
@@ -247,8 +280,10 @@ export class Reconciler {
   }
 
   /** The change takes effect in memory immediately, and the agent retries a failed write automatically. */
-  #inBackground(change: Promise<unknown>): void {
-    change.catch((error: unknown) => this.#parts.log.error("could not save a container's service", { error }))
+  #inBackground(change: Promise<unknown>): Promise<unknown> {
+    return change.catch((error: unknown) =>
+      this.#parts.log.error("could not save a container's service", { error }),
+    )
   }
 }
 

@@ -16,6 +16,7 @@ import {
   type NetworkSettings,
   networksOf,
   remainsOf,
+  remainsOfLabels,
   signalNumber,
   stopSignalOf,
 } from './container.ts'
@@ -186,7 +187,7 @@ export class ContainerWatcher {
       .filter(({ id, networkOwnerId }) => id !== networkOwnerId)
   }
 
-  #onEvent({ id, action, signal, exit }: ContainerEvent): void {
+  #onEvent({ id, action, signal, exit, attributes }: ContainerEvent): void {
     if (action === 'kill') return this.#onSignal(id, signalNumber(signal))
     if (action === 'oom') return this.#noteSigns(id, { ranOutOfMemory: true })
     if (action === 'health_status') this.#podman?.noteHealthEvent(id)
@@ -201,18 +202,19 @@ export class ContainerWatcher {
     if (action !== 'die' && action !== 'destroy') return this.#inspectSoon(id)
     this.#queue.delete(id)
     const ending = action === 'die' ? endingOf(exit, this.#signsOf(id)) : undefined
+    const lastSeen = this.#known.get(id)
     this.#report(id, { ending })
-    if (this.#unregistered.delete(id) && ending?.cause === 'crashed') void this.#reportEarlyCrash(id, ending)
+    if (this.#unregistered.delete(id) && ending?.cause === 'crashed')
+      void this.#reportEarlyCrash(id, ending, lastSeen ?? remainsOfLabels(id, exit.name, attributes))
   }
 
-  async #reportEarlyCrash(id: string, ending: Ending): Promise<void> {
+  /** `fallback` stands in if the engine cannot describe the container any more. */
+  async #reportEarlyCrash(id: string, ending: Ending, fallback: Container | undefined): Promise<void> {
     const { signal } = this.#connection
-    try {
-      const container = remainsOf(await this.#inspection(id))
-      if (container && !signal.aborted) this.#parts.onEarlyCrash(container, ending)
-    } catch (error) {
-      if (!signal.aborted && !isAbsence(error)) this.#parts.onError(error as Error, id)
-    }
+    const container = await this.#inspection(id)
+      .then(remainsOf)
+      .catch(() => fallback)
+    if (container && !signal.aborted) this.#parts.onEarlyCrash(container, ending)
   }
 
   #inspection(id: string): Promise<Inspection> {

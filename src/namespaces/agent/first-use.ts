@@ -35,6 +35,7 @@ export function localAgentIn(locals: Pick<LocalNamespaces, 'get' | 'open'>, name
     setMaintenance: async (...given) => local()?.setMaintenance(...given) ?? false,
     runCheck: async (id) => local()?.runCheck(id),
     settled: async () => local()?.settled(),
+    listed: async (id) => local()?.listed(id),
   }
 }
 

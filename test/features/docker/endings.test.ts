@@ -1,5 +1,6 @@
 /** The catalog learns why a container has ended. */
 import { expect, test } from 'vitest'
+import { crashesMax } from '../../../src/features/docker/crashes.ts'
 import { stoppingMsMin } from '../../../src/features/docker/watcher.ts'
 import type { MockEngine } from './mock-engine.ts'
 import { aHost, anAgent } from './world.ts'
@@ -109,4 +110,78 @@ test('a container that crashes before it is registered passes through the catalo
   engine.set('a', { labels, startedAt: 'second' }, 'start')
   await agent.has('a')
   expect([...agent.local.checks().keys()]).toEqual([])
+})
+
+/** The container `a` starts and crashes while the servers do not answer. */
+async function crashedUnseen() {
+  const { engine, dataDir } = await aHost()
+  const agent = await anAgent(engine, { dataDir })
+  await agent.until(() => engine.asked.includes('/containers/json'))
+  agent.catalog.refusal = 'no leader'
+  engine.set('a', { labels }, 'start')
+  await agent.has('a')
+  exit(engine, 1)
+  await agent.until(() => agent.local.checks().get('docker:a')?.status === 'critical')
+  return { engine, agent, dataDir }
+}
+
+test('a crash waits for the catalog, however long the servers are away', async () => {
+  const { agent } = await crashedUnseen()
+  agent.clock.advance(5_000)
+  await agent.until(() => true)
+  agent.catalog.refusal = undefined
+  expect(await told(agent)).toBe(crashed('exited', 1))
+  expect(agent.ids()).toEqual([])
+})
+
+test('a crash that the catalog has not seen outlasts the agent and the container', async () => {
+  const { engine, agent, dataDir } = await crashedUnseen()
+  await agent.stop()
+  engine.remove('a')
+  agent.catalog.refusal = undefined
+  const next = await anAgent(engine, { dataDir, memory: agent.catalog })
+  expect(await told(next)).toBe('cause=crashed&output=the container a exited (exit code 1)')
+})
+
+test.each(['a', 'successor'])(
+  'without servers, the running container %s takes the ID of a crash',
+  async (name) => {
+    const { engine, agent } = await crashedUnseen()
+    engine.set(name, { labels, startedAt: 'second' }, 'start')
+    await agent.until(() => agent.local.checks().size === 0)
+    expect(agent.local.services().get('a')?.meta).toEqual({ 'proconsul-container': `id-${name}` })
+  },
+)
+
+test('without servers, only the latest crashes are kept', async () => {
+  const { engine, agent } = await crashedUnseen()
+  for (let at = 0; at < crashesMax; at++) {
+    engine.emit(`c${at}`, 'start')
+    engine.emit(`c${at}`, 'die', { name: `c${at}`, exitCode: '1', SERVICE_NAME: 'web' })
+  }
+  await agent.until(() => agent.ids().length === crashesMax && !agent.ids().includes('a'))
+})
+
+test.each([
+  [{ SERVICE_NAME: 'web' }, { ID: 'n1:a:0', Service: 'web' }],
+  [
+    { SERVICE_80_NAME: 'web', SERVICE_TAGS: 'blue' },
+    { ID: 'n1:a:80', Service: 'web', Tags: ['blue'] },
+  ],
+])('the crash of a container that is deleted at once is told from its labels %o', async (given, Service) => {
+  const { engine } = await aHost()
+  const agent = await anAgent(engine)
+  await agent.until(() => engine.asked.includes('/containers/json'))
+  const oneOff = { SERVICE_NAME: 'migration', 'com.docker.compose.oneoff': 'True' }
+  for (const [name, own] of [
+    ['once', oneOff],
+    ['a', given],
+  ] as const) {
+    engine.emit(name, 'start')
+    engine.emit(name, 'die', { ...own, name, exitCode: '1' })
+    engine.emit(name, 'destroy')
+  }
+  expect(await told(agent)).toBe(crashed('exited', 1))
+  expect(agent.catalog.causes).toHaveLength(1)
+  expect(agent.catalog.writes.at(-2)?.body).toMatchObject({ Service, Checks: [{ Status: 'critical' }] })
 })

@@ -80,8 +80,9 @@ export async function anAgent(
     get: (name: string) => byName.get(name),
     claim: () => () => {},
     async open(name: string) {
-      const { agent } = await aWorld()
+      const { agent } = await aWorld(undefined, { clock })
       if (byName.has(name)) return
+      agent.start()
       byName.set(name, agent)
       locals.opened.notify(name, agent)
     },

@@ -7,6 +7,7 @@ import type { NodeContents } from './core/compare.ts'
 import { SyncMachine } from './core/sync-machine.ts'
 import type { Removal, SyncEffect, SyncEvent, SyncInputs } from './core/types.ts'
 import type { OutInstances } from './core/unwritten.ts'
+import { Listings } from './listings.ts'
 import type { NodeCatalog } from './node-catalog.ts'
 import type { RemovalFiles } from './removal-files.ts'
 import type { Registrations } from '../registrations.ts'
@@ -55,6 +56,7 @@ export class AntiEntropy implements CatalogSync {
   readonly #machine: SyncMachine
   /** The waiting callers, each with the version that it waits for. */
   readonly #waiting = new Map<() => void, number>()
+  readonly #listings = new Listings()
   #timer: { readonly atMs: number; readonly cancel?: Stop } = { atMs: Infinity }
 
   constructor(parts: AntiEntropyParts) {
@@ -72,6 +74,7 @@ export class AntiEntropy implements CatalogSync {
     this.#machine = new SyncMachine(inputs, parts.files?.takeLoaded())
     this.changes = changes
     changes.add(() => this.#step({ kind: 'changed' }))
+    removals.add(({ kind, id }) => kind === 'service' && this.#listings.forget(id))
     removals.add((removal) => this.#step({ kind: 'removed', removal: this.#withEnding(removal) }))
   }
 
@@ -155,6 +158,11 @@ export class AntiEntropy implements CatalogSync {
     })
   }
 
+  /** See `LocalAgent`. */
+  listed(serviceId: string): Promise<void> {
+    return this.#listings.wait(serviceId, this.#machine.unsettledVersion ?? 0)
+  }
+
   /** Adds why an instance has ended, for the history of its service. A check has no such cause. */
   #withEnding(removal: Removal): Removal {
     if (removal.kind === 'check') return removal
@@ -193,7 +201,10 @@ export class AntiEntropy implements CatalogSync {
           .then((refusal) => this.#step({ kind: 'write-done', id: effect.id, refusal }))
       case 'settled':
         for (const [settle, version] of this.#waiting) if (version <= effect.version) settle()
-        return
+        return this.#listings.settle(
+          effect.version,
+          (id) => this.published()?.services.has(id) === true || this.denials().has(`service ${id}`),
+        )
       case 'inherit-result':
         return registrations.checks.inherit(effect.check)
       case 'first-read':
