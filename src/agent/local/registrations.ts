@@ -191,7 +191,8 @@ export class Registrations {
     this.tags.register(service, mayBeHidden ? undefined : before)
     this.table.set(withRegisteredTags(service))
     this.table.notify()
-    for (const check of checks) this.checks.set(check, { isSignOfLife: true })
+    // The agent registers a container by itself, also after a reboot. That says nothing about its application.
+    for (const check of checks) this.checks.set(check, { isSignOfLife: ownerOf(service) === undefined })
     // An operator enabled maintenance mode, so only an operator ends it.
     const isReplaced = (id: string): boolean => !kept.has(id) && id !== maintenanceCheckId(service.id)
     const dropped = replaceChecks ? this.checks.idsOf(service.id).filter(isReplaced) : []

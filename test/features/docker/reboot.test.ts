@@ -26,3 +26,30 @@ test.runIf(process.platform === 'linux')(
     await agent.until(() => agent.local.checks().size === 0)
   },
 )
+
+test.each([
+  ['first', 'passing'],
+  ['second', 'critical'],
+])(
+  "an agent that starts in the %s boot shows a container's TTL check as %s until a heartbeat",
+  async (id, status) => {
+    const bootOf = (own: string) => ({
+      id: own,
+      isRecent: true,
+      isLaterThan: (saved: string) => saved !== own,
+    })
+    const { engine, dataDir } = await aHost()
+    const labels = { SERVICE_NAME: 'web', SERVICE_ID: 'a', SERVICE_CHECK_TTL: '1m' }
+    engine.set('a', { labels })
+    const before = await anAgent(engine, { dataDir, boot: bootOf('first') })
+    await before.has('a')
+    before.local.updateCheck('service:a', 'passing', 'fine')
+    await before.stop()
+    engine.set('a', { labels: { ...labels, SERVICE_TAGS: 'inspected' } })
+    const { local, until } = await anAgent(engine, { dataDir, boot: bootOf(id) })
+    await until(() => local.services().get('a')?.tags.length === 1)
+    expect(local.checks().get('service:a')?.status).toBe(status)
+    local.updateCheck('service:a', 'passing', 'fine')
+    expect(local.checks().get('service:a')?.status).toBe('passing')
+  },
+)

@@ -8,6 +8,7 @@ import { engineAddress } from '../../../src/agent/local/docker-engine.ts'
 import { type Logger, silentLogger } from '../../../src/base/logger.ts'
 import { silentMetrics } from '../../../src/base/metrics.ts'
 import { seededRandom } from '../../../src/base/random.ts'
+import type { Boot } from '../../../src/base/system/boot.ts'
 import type { AgentConfig } from '../../../src/config/config.ts'
 import { loadConfig } from '../../../src/config/load.ts'
 import { docker } from '../../../src/features/docker/feature.ts'
@@ -45,6 +46,7 @@ export async function aHost(): Promise<{ engine: MockEngine; dataDir: string }> 
 interface Options {
   readonly dataDir?: string
   readonly memory?: MemoryCatalog
+  readonly boot?: Boot
   readonly hcl?: string
   readonly tokens?: AgentTokens
   readonly isDisabled?: true
@@ -52,14 +54,18 @@ interface Options {
 
 export async function anAgent(
   engine: MockEngine,
-  { dataDir, memory, hcl = '', tokens, isDisabled }: Options = {},
+  { dataDir, memory, boot, hcl = '', tokens, isDisabled }: Options = {},
 ) {
   const config = { ...configOf(hcl), dataDir }
   const {
     clock,
     agent: local,
     catalog,
-  } = await aWorld(dataDir, { definitions: config.definitions, ...(memory && { memory }) })
+  } = await aWorld(dataDir, {
+    definitions: config.definitions,
+    ...(memory && { memory }),
+    ...(boot && { boot }),
+  })
   const warnings: string[] = []
   const log: Logger = {
     ...silentLogger,
