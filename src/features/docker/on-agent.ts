@@ -1,4 +1,5 @@
 /** Connects the engine watcher to the agent's services. */
+import { join } from 'node:path'
 import type { LocalAgent } from '../../ports/local-services.ts'
 import { pathIn } from '../../namespaces/agent/folders.ts'
 import { defaultNamespace, type PortRule } from '../../base/rules/namespace.ts'
@@ -14,6 +15,7 @@ import { settingsOf } from '../../config/feature-settings.ts'
 import type { AgentBasics, AgentPorts, FeatureOnAgent } from '../feature.ts'
 import { type Site, siteOf } from './addresses.ts'
 import type { Network } from './container.ts'
+import { KeptMaintenance } from './maintenance.ts'
 import { holdBackAfterReboot } from './reboot.ts'
 import { Reconciler } from './reconciler.ts'
 import { dockerSettings } from './settings.ts'
@@ -38,9 +40,12 @@ export function openDocker(
       tokens?.get('config_file_service_registration') ??
       ''
     const open = (name: string, local: LocalAgent): Reconciler => {
-      noteBoot(agent, name, local, token())
+      const dataDir = name === defaultNamespace ? agent.config.dataDir : pathIn(agent.config, name)
+      if (dataDir) noteBoot(agent, dataDir, local, token())
+      const file = dataDir ? join(dataDir, 'docker-maintenance.json') : undefined
+      const maintenance = new KeptMaintenance({ local, file, log })
       const isDefined = (id: string): boolean => definedIds.has(`${name} ${id}`)
-      return new Reconciler({ local, clock, log, token, isDefined }, site())
+      return new Reconciler({ local, clock, log, token, isDefined, maintenance }, site())
     }
     const services = (reconcilers = new Reconcilers({ locals, open, log }))
     const onListed = (all: readonly (readonly Network[])[]): void => {
@@ -93,9 +98,7 @@ function configuredSite(config: AgentConfig, agentNetworks: readonly Network[]):
   return siteOf({ ...settingsOf(config, dockerSettings), nodeName, advertiseHost }, agentNetworks)
 }
 
-function noteBoot({ config, tools }: AgentBasics, namespace: string, local: LocalAgent, token: string): void {
-  const dataDir = namespace === defaultNamespace ? config.dataDir : pathIn(config, namespace)
-  if (!dataDir) return
+function noteBoot({ tools }: AgentBasics, dataDir: string, local: LocalAgent, token: string): void {
   holdBackAfterReboot({ local, dataDir, boot: currentBoot(), token }).catch((error: unknown) =>
     tools.log.error("could not save the host's boot ID for its containers", { error }),
   )

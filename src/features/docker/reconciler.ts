@@ -10,6 +10,7 @@ import { crashCheck, crashCheckName, healthCheckId } from './checks.ts'
 import type { Container } from './container.ts'
 import { Crashes } from './crashes.ts'
 import { isNamed } from './labels.ts'
+import type { KeptMaintenance } from './maintenance.ts'
 import { ownerOf } from '../../state/container-marks.ts'
 import { type Plan, type PlannedService, planOf } from './plan.ts'
 
@@ -18,6 +19,7 @@ export interface ReconcilerParts {
   readonly clock: Clock
   readonly log: Logger
   readonly token: () => string
+  readonly maintenance: KeptMaintenance
   /** Whether a configuration file defines the service with this ID. */
   readonly isDefined: (id: string) => boolean
 }
@@ -124,6 +126,7 @@ export class Reconciler {
     const { local, token } = this.#parts
     const check = crashCheck(service.id, ending.output)
     const settled = this.#inBackground(local.registerService(service, [check.definition], true, token()))
+    void this.#inBackground(this.#parts.maintenance.restore(service))
     this.#reportResults({ checks: [check] })
     this.#crashes.add(service.id, ending, { settled, listed: local.listed(service.id) })
   }
@@ -163,7 +166,7 @@ export class Reconciler {
       const applied = this.#applied.get(id)
       const owner = ownerOf(service) ?? (applied?.planned.hasDefaultId ? applied.container.id : undefined)
       if (!owner || isDefined(id)) this.#crashes.forget(id)
-      else if (seenCrashes.has(id)) this.#remove(id, seenCrashes.get(id))
+      else if (seenCrashes.has(id)) this.#remove(service, seenCrashes.get(id))
       else if (!this.unconfirmed.has(owner) && !wanted.has(`${owner} ${id}`) && !this.#crashes.has(id))
         this.#retire(service, this.#endings.get(owner))
     }
@@ -180,11 +183,12 @@ export class Reconciler {
   #retire(service: ServiceData, ending: Ending | undefined): void {
     const isUnseen = this.#applied.get(service.id)?.listing.isPending === true
     if (isUnseen && ending?.cause === 'crashed') this.#holdAsCrashed(service, ending)
-    else this.#remove(service.id, ending)
+    else this.#remove(service, ending)
   }
 
-  #remove(serviceId: string, ending: Ending | undefined): void {
-    void this.#inBackground(this.#parts.local.deregisterService(serviceId, ending))
+  #remove(service: ServiceData, ending: Ending | undefined): void {
+    this.#parts.maintenance.keep(service)
+    void this.#inBackground(this.#parts.local.deregisterService(service.id, ending))
   }
 
   /** Returns the services with registrator's IDs (`host:container:port`), keyed by container name. */
@@ -242,6 +246,7 @@ export class Reconciler {
     this.#applied.set(id, { container, planned, token, listing })
     const definitions = planned.checks.map(({ definition }) => definition)
     void this.#inBackground(local.registerService(planned.service, definitions, false, token))
+    void this.#inBackground(this.#parts.maintenance.restore(planned.service))
     if (listing.isPending) void local.listed(id).then(() => (listing.isPending = false))
     this.#reportResults(planned)
     return undefined
