@@ -17,7 +17,7 @@ rules:
   {{- if .Values.sync.node }}
   - { apiGroups: [""], resources: [services, nodes], verbs: [list, watch] }
   - { apiGroups: [discovery.k8s.io], resources: [endpointslices], verbs: [list, watch] }
-  - { apiGroups: [""], resources: [pods], verbs: [get] }
+  - { apiGroups: [""], resources: [pods], verbs: [get, list, watch] }
   - { apiGroups: [""], resources: [namespaces], resourceNames: [kube-system], verbs: [get] }
   {{- end }}
   {{- if .Values.logins }}

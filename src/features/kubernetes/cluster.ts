@@ -4,7 +4,7 @@ import type { Clock } from '../../base/clock.ts'
 import { Listeners } from '../../base/listeners.ts'
 import { compareKeys, compareText } from '../../base/order.ts'
 import { isInNamespaces } from './annotations.ts'
-import type { ApiServer } from './api-server.ts'
+import { isRefusal, type ApiServer } from './api-server.ts'
 import { podUidOf, type Entries, type Entry } from './difference.ts'
 import { collisionsOf } from './collisions.ts'
 import { byId, planOf, type Instance, type Plan } from './instances.ts'
@@ -20,6 +20,7 @@ import {
   type Service,
   type Slice,
 } from './objects.ts'
+import { PendingPods } from './pending.ts'
 import type { KubernetesSettings } from './settings.ts'
 
 export interface DesiredState {
@@ -52,6 +53,8 @@ export class Cluster {
   readonly mirrors: readonly (Mirror<Service> | Mirror<Slice> | Mirror<NodeAddresses>)[]
   readonly #server: ApiServer
   readonly #nodes: Mirror<NodeAddresses>
+  /** Not among `mirrors`: the sync goes on if it may not list pods. */
+  readonly #pending: PendingPods
   readonly #settings: KubernetesSettings
   /** Both maps are keyed by Service key. A cached plan is dropped when one of its inputs changes. */
   readonly #slicesOf = new Map<string, Set<Slice>>()
@@ -67,11 +70,14 @@ export class Cluster {
       onObject: (_, before, after) => this.#replaceSlice(before, after),
     })
     this.#nodes = new Mirror(nodes, { ...parts, onObject: () => this.#dropNodePorts() })
+    this.#pending = new PendingPods({ ...parts, onStuck: (namespace) => this.#dropPlansIn(namespace) })
     this.mirrors = [this.services, this.slices, ...(settings.register ? [this.#nodes] : [])]
   }
 
   async run(cancellation: Cancellation): Promise<void> {
-    await Promise.all(this.mirrors.map((mirror) => mirror.run(cancellation)))
+    const all = this.#settings.register ? [...this.mirrors, this.#pending.mirror] : this.mirrors
+    cancellation.onCancel(() => this.#pending.stop())
+    await Promise.all(all.map((mirror) => mirror.run(cancellation)))
   }
 
   refresh(): void {
@@ -124,6 +130,7 @@ export class Cluster {
         ...[...new Set(foreign.map(namespaceOf))].map(foreignProblem),
         ...plans.flatMap(({ problems }) => problems),
         ...collisionsOf(sorted),
+        ...(isRefusal(this.#pending.mirror.failure?.error, 403) ? [pendingProblem] : []),
       ],
     }
   }
@@ -184,7 +191,11 @@ export class Cluster {
 
   #planOf(key: string, service: Service, settings = this.#settings): Plan {
     const own = [...(this.#slicesOf.get(key) ?? [])].toSorted((a, b) => compareText(a.name, b.name))
-    return planOf(service, own, { settings, nodes: this.#nodes.objects })
+    return planOf(service, own, {
+      settings,
+      nodes: this.#nodes.objects,
+      stuckPodOf: (each) => this.#pending.stuckPodOf(each),
+    })
   }
 
   #replaceSlice(before: Slice | undefined, after: Slice | undefined): void {
@@ -200,6 +211,10 @@ export class Cluster {
     }
   }
 
+  #dropPlansIn(namespace: string): void {
+    for (const key of this.#plans.keys()) if (key.startsWith(`${namespace}/`)) this.#plans.delete(key)
+  }
+
   #dropNodePorts(): void {
     for (const key of this.#plans.keys()) {
       if (this.services.objects.get(key)?.type === 'NodePort') this.#plans.delete(key)
@@ -208,6 +223,9 @@ export class Cluster {
 }
 
 const namespaceOf = ({ service }: Entry): string => service.Meta?.['external-k8s-ns'] ?? ''
+
+const pendingProblem =
+  'The agent is not allowed to watch pods, so a Service whose pods never start raises no alert; add list and watch on pods to its ClusterRole'
 
 const foreignProblem = (namespace: string): string =>
   `The instances from the namespace ${namespace} are no longer in sync with their Services, because this agent's settings exclude it; ` +

@@ -115,6 +115,7 @@ function entryOf(source: Instance, before: Entry | undefined, notReadyReasons: N
   const started = endpoints.filter(
     (each) =>
       each.isReady ||
+      each.stuckReason !== undefined ||
       earlier.has(identityOf(each)) ||
       earlier.has(everyEndpoint) ||
       notReadyReasons.has(identityOf(each)),
@@ -144,7 +145,7 @@ function failureOutput(
   if (!endpoint) return podStartingOutput
   const { target, address } = endpoint
   const text = `${target ? `the ${target.kind.toLowerCase()} ${namespace}/${target.name}` : `the endpoint ${address}`} is not ready`
-  const notReadyReason = notReadyReasons.get(identityOf(endpoint))
+  const notReadyReason = endpoint.stuckReason ?? notReadyReasons.get(identityOf(endpoint))
   if (notReadyReason) return `${text}: ${notReadyReason}`
   // A former writer may have known the reason.
   return before?.check?.Output.startsWith(text) ? before.check.Output : text

@@ -1,7 +1,7 @@
 /** The instances that a Service should have. Names, IDs and metadata are those of Consul's sync. Pure. */
 import { hash } from 'node:crypto'
 import { isSelected, templateOf, type Report, type Template } from './annotations.ts'
-import type { Endpoint, NodeAddresses, Port, Service, Slice } from './objects.ts'
+import type { Endpoint, NodeAddresses, PendingPod, Port, Service, Slice } from './objects.ts'
 import type { KubernetesSettings } from './settings.ts'
 
 /** A service instance as the HTTP API reads and writes it. */
@@ -37,6 +37,7 @@ export interface Plan {
 export interface InstanceContext {
   readonly settings: KubernetesSettings
   readonly nodes: ReadonlyMap<string, NodeAddresses>
+  readonly stuckPodOf?: (service: Service) => PendingPod | undefined
 }
 
 interface EndpointGroup {
@@ -74,7 +75,26 @@ export function planOf(service: Service, slices: readonly Slice[], around: Insta
   const terminating = all.flatMap(({ isTerminating, target }) =>
     isTerminating && target ? [target.uid] : [],
   )
-  return { name: template.name, instances: distinct, terminating, problems: [...problems] }
+  const stuck = all.every(({ isTerminating }) => isTerminating) ? around.stuckPodOf?.(service) : undefined
+  const missing = stuck
+    ? [instanceAt(placeOfStuck(stuck), service.namespace, { ...template, defaultPort: undefined })]
+    : []
+  return { name: template.name, instances: [...distinct, ...missing], terminating, problems: [...problems] }
+}
+
+/** One critical instance, without an address or a port, stands for the pods that a Service is missing. */
+function placeOfStuck({ namespace, name, uid, reason = 'Pending' }: PendingPod): EndpointGroup {
+  const target = { kind: 'Pod', name, uid }
+  const endpoint = {
+    address: '',
+    isReady: false,
+    isTerminating: false,
+    target,
+    node: undefined,
+    zone: undefined,
+  }
+  const stuckReason = `it has not started (${reason})`
+  return { ...placeOf({ ...endpoint, stuckReason }, '', []), key: `${namespace}/${name}` }
 }
 
 /**

@@ -81,8 +81,9 @@ export class Mirror<Cached> {
     this.#attempt.cancel()
   }
 
-  get #path(): string {
-    return `${this.kind.group}/${this.kind.resource}`
+  #target(query: string): string {
+    const { group, resource, fieldSelector } = this.kind
+    return `${group}/${resource}?${query}${fieldSelector ? `&fieldSelector=${encodeURIComponent(fieldSelector)}` : ''}`
   }
 
   /** Returns the list's resource version. */
@@ -92,7 +93,7 @@ export class Mirror<Cached> {
     do {
       const next = page.metadata?.continue
       const query = new URLSearchParams({ limit: String(pageSize), ...(next && { continue: next }) })
-      page = await this.#parts.server.ask<Page>(`${this.#path}?${query}`, { cancellation })
+      page = await this.#parts.server.ask<Page>(this.#target(query.toString()), { cancellation })
       if (page.items === undefined || !page.metadata?.resourceVersion)
         throw new Error('the response is not a list')
       for (const raw of page.items ?? []) listed.set(keyOf(raw.metadata), this.kind.read(raw))
@@ -116,7 +117,7 @@ export class Mirror<Cached> {
       const startMs = clock.nowMs()
       const query = `watch=1&allowWatchBookmarks=true&timeoutSeconds=${watchSeconds}&resourceVersion=${encodeURIComponent(version)}`
       const events = server.lines<WatchEvent>(
-        `${this.#path}?${query}`,
+        this.#target(query),
         { timeoutMs: watchMs, cancellation },
         onOpen,
       )

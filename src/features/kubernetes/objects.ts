@@ -1,4 +1,4 @@
-/** The fields of Services, EndpointSlices and Nodes that the agent caches. Pure. */
+/** The fields of Services, EndpointSlices, Nodes and pending Pods that the agent caches. Pure. */
 
 type Texts = Readonly<Record<string, string>>
 
@@ -28,6 +28,7 @@ export interface Kind<Cached> {
   /** The resource name, as written in an RBAC role. */
   readonly resource: string
   readonly group: string
+  readonly fieldSelector?: string
   read(raw: RawObject): Cached
 }
 
@@ -74,6 +75,7 @@ export interface Service extends Identity {
   /** Only our annotations, without their prefix. */
   readonly annotations: ReadonlyMap<string, string>
   readonly ports: readonly Port[]
+  readonly selector: Texts
   readonly externalIps: readonly string[]
   readonly balancers: readonly string[]
   /** The Service has a selector or an external name, so it has a destination without our slices. */
@@ -108,6 +110,7 @@ export const services: Kind<Service> = {
         .map(([key, value]) => [key.slice(annotationPrefix.length), value]),
     ),
     ports: portsOf(spec?.ports),
+    selector: spec?.selector ?? {},
     externalIps: spec?.externalIPs ?? [],
     balancers: (status?.loadBalancer?.ingress ?? []).flatMap(({ ip, hostname }) => ip || hostname || []),
     hasOwnTarget: Object.keys(spec?.selector ?? {}).length > 0 || spec?.type === 'ExternalName',
@@ -123,6 +126,8 @@ export interface Endpoint {
   readonly target: { readonly kind: string; readonly name: string; readonly uid: string } | undefined
   readonly node: string | undefined
   readonly zone: string | undefined
+  /** Only for a pod that is stuck before it has an address: why. */
+  readonly stuckReason?: string
 }
 
 export interface Slice extends Identity {
@@ -190,5 +195,28 @@ export const nodes: Kind<NodeAddresses> = {
     const first = (wanted: string): string | undefined =>
       status?.addresses?.find(({ type }) => type === wanted)?.address
     return { external: first('ExternalIP'), internal: first('InternalIP') }
+  },
+}
+
+export interface PendingPod extends Pick<Identity, 'namespace' | 'name' | 'uid'> {
+  readonly labels: Texts
+  readonly isTerminating: boolean
+  /** Why the scheduler has not placed it, such as `Unschedulable`. */
+  readonly reason: string | undefined
+}
+
+interface RawPendingPod extends RawObject {
+  readonly status?: { readonly conditions?: readonly { readonly type?: string; readonly reason?: string }[] }
+}
+
+export const pendingPods: Kind<PendingPod> = {
+  resource: 'pods',
+  group: '/api/v1',
+  fieldSelector: 'status.phase=Pending',
+  read({ metadata, status }: RawPendingPod) {
+    const { namespace, name, uid } = identityOf(metadata)
+    const reason = status?.conditions?.find(({ type }) => type === 'PodScheduled')?.reason
+    const isTerminating = metadata?.deletionTimestamp !== undefined
+    return { namespace, name, uid, labels: metadata?.labels ?? {}, isTerminating, reason }
   },
 }

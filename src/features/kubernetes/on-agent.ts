@@ -4,6 +4,7 @@ import { realEnvironment, type CloudContext } from '../../agent/discovery/ask.ts
 import { onNewLeader } from '../../agent/membership/user-events.ts'
 import { withToken } from '../../api/with-token.ts'
 import { Cancellation } from '../../base/cancellation.ts'
+import { pause } from '../../base/pause.ts'
 import { settingsOf } from '../../config/feature-settings.ts'
 import { createFollow } from '../../follow/follow.ts'
 import type { GossipPool } from '../../gossip/index.ts'
@@ -12,6 +13,7 @@ import type { AgentBasics, FeatureOnAgent } from '../feature.ts'
 import { ApiServer } from './api-server.ts'
 import { Cluster } from './cluster.ts'
 import { Exporter } from './exporter.ts'
+import { leaveFormerNamespaces } from './former-namespaces.ts'
 import { sharedSettings } from './holder.ts'
 import { Lock, type Term } from './lock.ts'
 import type { Direction } from './marks.ts'
@@ -36,6 +38,7 @@ export function openKubernetes(agent: AgentBasics): FeatureOnAgent {
         ...agent,
         api: withToken(api, () => token?.reveal() ?? ''),
         agent: agent.config.nodeName,
+        agentDefault,
         // It marks the exported Services, which the sync of another namespace must leave alone.
         datacenter: agentDefault === defaultNamespace ? datacenter : `${datacenter}/${agentDefault}`,
         isAway: (name) =>
@@ -61,6 +64,8 @@ export interface SyncParts extends Omit<AgentBasics, 'config'> {
   readonly api: ApiHandler
   /** The name of this agent. */
   readonly agent: string
+  /** The namespace in which `api` works. */
+  readonly agentDefault: string
   readonly datacenter: string
   readonly isAway: (agent: string) => boolean
   readonly world: CloudContext
@@ -71,6 +76,8 @@ export interface Sync {
   /** Resolves when the lock is free for the next agent. */
   readonly stop: () => Promise<void>
 }
+
+const leaveRetryMs = 1_000
 
 export function startSync(settings: KubernetesSettings, parts: SyncParts): Sync {
   const { api, agent, datacenter, isAway, world, conditions } = parts
@@ -95,6 +102,15 @@ export function startSync(settings: KubernetesSettings, parts: SyncParts): Sync 
     writer = new Writer({ ...shared, ask: asking(api, term.cancellation) }, term)
     term.cancellation.onCancel(() => (writer = undefined))
     void writer.run()
+  }
+
+  async function leaveFormer(): Promise<void> {
+    const own = { ask: asking(api, running), node, agent }
+    while (
+      !running.cancelled &&
+      !(await reports.attempt('former', leaveFormerNamespaces(own, parts.agentDefault)))
+    )
+      await pause(clock, leaveRetryMs, running)
   }
 
   const lockFor = (direction: Direction, onTerm: (term: Term) => void): Lock =>
@@ -133,6 +149,7 @@ export function startSync(settings: KubernetesSettings, parts: SyncParts): Sync 
   metrics.gauge('kubernetes.instances', () => writer?.instanceCount ?? 0)
   metrics.gauge('kubernetes.problems', () => reports.problems().length)
   void cluster.run(running)
+  if (settings.register) void leaveFormer()
   for (const lock of locks) void lock.run(running)
   return {
     compareSoon: () => writer?.compareSoon(),

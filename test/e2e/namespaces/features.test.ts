@@ -140,6 +140,23 @@ test('the syncs of two namespaces export their own services, and leave those of 
   expect(kubernetes.writes.filter((write) => write === 'POST services')).toHaveLength(2)
 })
 
+test("after a change of its default namespace, an agent moves the sync's instances", async () => {
+  const startIn = async (name: string): Promise<AgentProcess> => {
+    const agent = cluster.client(13, 'mover', [
+      `-hcl=default_namespace = "${name}"`,
+      `-hcl=kubernetes { register = true, node = "moved", service_prefix = "moved-", kubeconfig = "${kubeconfig}" }`,
+    ])
+    await agent.start()
+    return agent
+  }
+  const before = await startIn('dev')
+  await serves('moved-web-shop', { dev: 1, prod: 0 })
+  await before.kill()
+  await startIn('prod')
+  await serves('moved-web-shop', { dev: 0, prod: 1 })
+  await serves('web-shop', { dev: 1, prod: 1 })
+})
+
 test('a new leader takes over the checks and timers of every namespace', async () => {
   const leader = await cluster.leader()
   const others = cluster.servers.filter((each) => each !== leader)

@@ -14,6 +14,9 @@ interface Event {
 }
 
 const resourceOf = ({ kind = '' }: KubeObject): string => `${kind.toLowerCase()}s`
+/** The agent watches only pending pods. */
+const isSelected = ({ kind, status }: KubeObject): boolean =>
+  kind !== 'Pod' || (status as { phase?: string } | undefined)?.phase === 'Pending'
 const eventsMax = 1_000
 
 export class FakeApi {
@@ -102,7 +105,7 @@ export class FakeApi {
     const event = {
       resource: resourceOf(object),
       version: this.#version,
-      line: `${JSON.stringify({ type, object })}\n`,
+      line: `${JSON.stringify({ type: isSelected(object) ? type : 'DELETED', object })}\n`,
     }
     this.#events.push(event)
     if (this.#events.length > eventsMax)
@@ -150,7 +153,7 @@ export class FakeApi {
   #page(resource: string, query: URLSearchParams): object {
     const [start = 0, version = this.#version] = query.get('continue')?.split('@').map(Number) ?? []
     const end = start + Math.min(this.pageSizeMax, Number(query.get('limit')))
-    const all = this.list(resource)
+    const all = this.list(resource).filter(isSelected)
     const metadata = {
       resourceVersion: String(version),
       ...(end < all.length && { continue: `${end}@${version}` }),

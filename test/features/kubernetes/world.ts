@@ -45,6 +45,7 @@ export interface Agent extends Sync {
 interface AgentOptions extends Partial<KubernetesSettings> {
   readonly name?: string
   readonly datacenter?: string
+  readonly agentDefault?: string
   readonly api?: ApiHandler
 }
 
@@ -86,7 +87,13 @@ export class World {
     return { kube, kubeconfig }
   }
 
-  agent({ name = 'a', datacenter = 'dc1', api = this.api, ...settings }: AgentOptions = {}): Agent {
+  agent({
+    name = 'a',
+    datacenter = 'dc1',
+    agentDefault = 'default',
+    api = this.api,
+    ...settings
+  }: AgentOptions = {}): Agent {
     const warnings: string[] = []
     const log: Logger = {
       ...silentLogger,
@@ -101,6 +108,7 @@ export class World {
         conditions: { add: (source) => (conditions = source) },
         api,
         agent: name,
+        agentDefault,
         datacenter,
         isAway: (other) => this.away.has(other),
         world: realEnvironment({}),

@@ -1,0 +1,60 @@
+/**
+ * After a change of `default_namespace`, the sync writes to another namespace. Its instances in the former one would stay
+ * healthy for ever, whatever happens to their pods. So an agent removes them where it was itself the last to hold the lock.
+ * A free lock alone proves nothing: another agent may sync the same cluster into that namespace, and be restarting.
+ */
+import { inBatches, entriesOf, removalOf } from './difference.ts'
+import { holderIn } from './holder.ts'
+import type { ServiceJson } from './instances.ts'
+import { lockKeyOf } from './marks.ts'
+import { jsonIn, type AskRegistry } from './registry.ts'
+import { isPartial } from '../../ports/request.ts'
+import { isDenial } from '../../base/reply-error.ts'
+
+interface Parts {
+  readonly ask: AskRegistry
+  readonly node: string
+  readonly agent: string
+}
+
+interface Row {
+  readonly Value: string | null
+  readonly Session?: string
+  readonly ModifyIndex: number
+}
+
+/** `current` is the namespace to which the sync writes now. Where the token may not do this, the leader goes on reporting `kubernetes-no-writer`. */
+export async function leaveFormerNamespaces(parts: Parts, current: string): Promise<void> {
+  const skipIfDenied = (error: unknown): undefined => {
+    if (!isDenial(error)) throw error
+    return undefined
+  }
+  const reply = await parts.ask('GET /v1/namespaces').catch(skipIfDenied)
+  for (const { Name } of reply?.status === 200 ? jsonIn<readonly { Name: string }[]>(reply) : [])
+    if (Name !== current) await leave(parts, `ns=${Name}`).catch(skipIfDenied)
+}
+
+async function leave({ ask, node, agent }: Parts, where: string): Promise<void> {
+  const Key = lockKeyOf(node, 'register')
+  const lock = await ask(`GET /v1/kv/${Key}?consistent&${where}`)
+  const [row] = lock.status === 200 ? jsonIn<readonly Row[]>(lock) : []
+  if (!row || holderIn(row.Value ?? '').Agent !== agent) return
+  // The session is that of this agent's former process. Its end changes the key's index.
+  if (row.Session) {
+    await ask(`PUT /v1/session/destroy/${row.Session}?${where}`)
+    return leave({ ask, node, agent }, where)
+  }
+  const unlessTaken = (operations: readonly object[]): Promise<unknown> =>
+    ask(`PUT /v1/txn?${where}`, [{ KV: { Verb: 'check-index', Key, Index: row.ModifyIndex } }, ...operations])
+  const listing = await ask(`GET /v1/catalog/node-services/${node}?registered&consistent&${where}`)
+  const services = jsonIn<{ Services: ServiceJson[] | null } | null>(listing)?.Services ?? []
+  const removals = [...entriesOf(services, [], new Map()).values()].map((entry) => removalOf(node, entry))
+  for (const batch of inBatches(removals)) await unlessTaken(batch.flatMap(({ operations }) => operations))
+  if (isPartial(listing)) return
+  const exports = await ask(`GET /v1/kv/${lockKeyOf(node, 'export')}?consistent&${where}`)
+  const isUnused = removals.length === services.length && exports.status === 404
+  await unlessTaken([
+    { KV: { Verb: 'delete', Key } },
+    ...(isUnused ? [{ Node: { Verb: 'delete', Node: { Node: node } } }] : []),
+  ])
+}
