@@ -4,6 +4,7 @@
  * maintenance, which deployment scripts rely on.
  */
 import { existsSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { BoundedMap } from '../../base/bounded-map.ts'
 import { replaceFile } from '../../base/files/replace-file.ts'
 import type { Logger } from '../../base/logger.ts'
@@ -17,7 +18,7 @@ import type { ServiceData } from '../../state/records.ts'
 interface Parts {
   readonly local: Pick<LocalAgent, 'checks' | 'setMaintenance'>
   /** Undefined if the agent saves nothing. */
-  readonly file: string | undefined
+  readonly dataDir: string | undefined
   readonly log: Logger
 }
 
@@ -28,13 +29,16 @@ const keyOf = (service: ServiceData): string => `${ownerOf(service)} ${service.i
 
 export class KeptMaintenance {
   readonly #parts: Parts
+  readonly #file: string | undefined
   readonly #reasons = new BoundedMap<string, string>({ countMax: keptMax })
   #saved: Promise<void> = Promise.resolve()
   #isSaveWaiting = false
 
   constructor(parts: Parts) {
     this.#parts = parts
-    const { file, log } = parts
+    const { dataDir, log } = parts
+    const file = dataDir ? join(dataDir, 'docker-maintenance.json') : undefined
+    this.#file = file
     if (file === undefined || !existsSync(file)) return
     try {
       const saved = membersOf(JSON.parse(readFileSync(file, 'utf8')))
@@ -64,7 +68,7 @@ export class KeptMaintenance {
   }
 
   #save(): void {
-    const { file, log } = this.#parts
+    const [file, { log }] = [this.#file, this.#parts]
     if (file === undefined || this.#isSaveWaiting) return
     this.#isSaveWaiting = true
     const write = (): Promise<void> => {

@@ -1,5 +1,4 @@
 /** Connects the engine watcher to the agent's services. */
-import { join } from 'node:path'
 import type { LocalAgent } from '../../ports/local-services.ts'
 import { pathIn } from '../../namespaces/agent/folders.ts'
 import { defaultNamespace, type PortRule } from '../../base/rules/namespace.ts'
@@ -42,8 +41,7 @@ export function openDocker(
     const open = (name: string, local: LocalAgent): Reconciler => {
       const dataDir = name === defaultNamespace ? agent.config.dataDir : pathIn(agent.config, name)
       if (dataDir) noteBoot(agent, dataDir, local, token())
-      const file = dataDir ? join(dataDir, 'docker-maintenance.json') : undefined
-      const maintenance = new KeptMaintenance({ local, file, log })
+      const maintenance = new KeptMaintenance({ local, dataDir, log })
       const isDefined = (id: string): boolean => definedIds.has(`${name} ${id}`)
       return new Reconciler({ local, clock, log, token, isDefined, maintenance }, site())
     }

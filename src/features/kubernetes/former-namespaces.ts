@@ -3,18 +3,29 @@
  * healthy for ever, whatever happens to their pods. So an agent removes them where it was itself the last to hold the lock.
  * A free lock alone proves nothing: another agent may sync the same cluster into that namespace, and be restarting.
  */
-import { inBatches, entriesOf, removalOf } from './difference.ts'
+import type { Cancellation } from '../../base/cancellation.ts'
+import type { Clock } from '../../base/clock.ts'
+import { pause } from '../../base/pause.ts'
+import { isDenial } from '../../base/reply-error.ts'
+import { isPartial, type ApiHandler } from '../../ports/request.ts'
+import { entriesOf, inBatches, removalOf } from './difference.ts'
 import { holderIn } from './holder.ts'
 import type { ServiceJson } from './instances.ts'
 import { lockKeyOf } from './marks.ts'
-import { jsonIn, type AskRegistry } from './registry.ts'
-import { isPartial } from '../../ports/request.ts'
-import { isDenial } from '../../base/reply-error.ts'
+import { asking, jsonIn, type AskRegistry } from './registry.ts'
+import type { Reports } from './reports.ts'
 
-interface Parts {
-  readonly ask: AskRegistry
+interface Identity {
   readonly node: string
   readonly agent: string
+  /** The namespace to which the sync writes now. */
+  readonly agentDefault: string
+}
+
+interface Parts extends Identity {
+  readonly api: ApiHandler
+  readonly clock: Clock
+  readonly reports: Pick<Reports, 'attempt'>
 }
 
 interface Row {
@@ -23,18 +34,29 @@ interface Row {
   readonly ModifyIndex: number
 }
 
-/** `current` is the namespace to which the sync writes now. Where the token may not do this, the leader goes on reporting `kubernetes-no-writer`. */
-export async function leaveFormerNamespaces(parts: Parts, current: string): Promise<void> {
+const retryMs = 1_000
+
+/** Resolves when it has worked once. */
+export async function leaveFormerNamespaces(parts: Parts, running: Cancellation): Promise<void> {
+  const { api, clock, reports } = parts
+  const ask = asking(api, running)
+  while (!running.cancelled && !(await reports.attempt('former namespaces', leaveAll(ask, parts))))
+    await pause(clock, retryMs, running)
+}
+
+/** Where the token may not do this, the leader goes on reporting `kubernetes-no-writer`. */
+async function leaveAll(ask: AskRegistry, own: Identity): Promise<void> {
   const skipIfDenied = (error: unknown): undefined => {
     if (!isDenial(error)) throw error
     return undefined
   }
-  const reply = await parts.ask('GET /v1/namespaces').catch(skipIfDenied)
+  const reply = await ask('GET /v1/namespaces').catch(skipIfDenied)
   for (const { Name } of reply?.status === 200 ? jsonIn<readonly { Name: string }[]>(reply) : [])
-    if (Name !== current) await leave(parts, `ns=${Name}`).catch(skipIfDenied)
+    if (Name !== own.agentDefault) await leave(ask, own, `ns=${Name}`).catch(skipIfDenied)
 }
 
-async function leave({ ask, node, agent }: Parts, where: string): Promise<void> {
+async function leave(ask: AskRegistry, own: Identity, where: string): Promise<void> {
+  const { node, agent } = own
   const Key = lockKeyOf(node, 'register')
   const lock = await ask(`GET /v1/kv/${Key}?consistent&${where}`)
   const [row] = lock.status === 200 ? jsonIn<readonly Row[]>(lock) : []
@@ -42,7 +64,7 @@ async function leave({ ask, node, agent }: Parts, where: string): Promise<void> 
   // The session is that of this agent's former process. Its end changes the key's index.
   if (row.Session) {
     await ask(`PUT /v1/session/destroy/${row.Session}?${where}`)
-    return leave({ ask, node, agent }, where)
+    return leave(ask, own, where)
   }
   const unlessTaken = (operations: readonly object[]): Promise<unknown> =>
     ask(`PUT /v1/txn?${where}`, [{ KV: { Verb: 'check-index', Key, Index: row.ModifyIndex } }, ...operations])

@@ -4,7 +4,6 @@ import { realEnvironment, type CloudContext } from '../../agent/discovery/ask.ts
 import { onNewLeader } from '../../agent/membership/user-events.ts'
 import { withToken } from '../../api/with-token.ts'
 import { Cancellation } from '../../base/cancellation.ts'
-import { pause } from '../../base/pause.ts'
 import { settingsOf } from '../../config/feature-settings.ts'
 import { createFollow } from '../../follow/follow.ts'
 import type { GossipPool } from '../../gossip/index.ts'
@@ -77,8 +76,6 @@ export interface Sync {
   readonly stop: () => Promise<void>
 }
 
-const leaveRetryMs = 1_000
-
 export function startSync(settings: KubernetesSettings, parts: SyncParts): Sync {
   const { api, agent, datacenter, isAway, world, conditions } = parts
   const { clock, metrics } = parts.tools
@@ -88,29 +85,14 @@ export function startSync(settings: KubernetesSettings, parts: SyncParts): Sync 
   const server = new ApiServer(settings.kubeconfig, world, clock)
   const cluster = new Cluster(server, settings, clock)
   const reports = new Reports(node, clock, log)
-  const shared = {
-    server,
-    cluster,
-    node,
-    clock,
-    reports,
-    follow: createFollow({ ...parts.tools, handler: api }),
-  }
+  const follow = createFollow({ ...parts.tools, handler: api })
+  const shared = { server, cluster, node, clock, reports, follow }
   let writer: Writer | undefined
 
   function register(term: Term): void {
     writer = new Writer({ ...shared, ask: asking(api, term.cancellation) }, term)
     term.cancellation.onCancel(() => (writer = undefined))
     void writer.run()
-  }
-
-  async function leaveFormer(): Promise<void> {
-    const own = { ask: asking(api, running), node, agent }
-    while (
-      !running.cancelled &&
-      !(await reports.attempt('former', leaveFormerNamespaces(own, parts.agentDefault)))
-    )
-      await pause(clock, leaveRetryMs, running)
   }
 
   const lockFor = (direction: Direction, onTerm: (term: Term) => void): Lock =>
@@ -149,7 +131,7 @@ export function startSync(settings: KubernetesSettings, parts: SyncParts): Sync 
   metrics.gauge('kubernetes.instances', () => writer?.instanceCount ?? 0)
   metrics.gauge('kubernetes.problems', () => reports.problems().length)
   void cluster.run(running)
-  if (settings.register) void leaveFormer()
+  if (settings.register) void leaveFormerNamespaces({ ...parts, ...shared }, running)
   for (const lock of locks) void lock.run(running)
   return {
     compareSoon: () => writer?.compareSoon(),

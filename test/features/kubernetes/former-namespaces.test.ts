@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { Cancellation } from '../../../src/base/cancellation.ts'
 import { leaveFormerNamespaces } from '../../../src/features/kubernetes/former-namespaces.ts'
 import { asking } from '../../../src/features/kubernetes/registry.ts'
 import { running, send } from './steps.ts'
@@ -29,7 +30,9 @@ test.each([
         SkipNodeUpdate: true,
         Service: { Service: 'db' },
       })
-    await leaveFormerNamespaces({ ask, node: 'k8s', agent }, current)
+    const reports = { attempt: (_: string, work: Promise<void>) => work.then(() => true) }
+    const parts = { api: world.api, clock: world.clock, reports, node: 'k8s', agent, agentDefault: current }
+    await leaveFormerNamespaces(parts, new Cancellation())
     expect(
       world.registry.state
         .node('k8s')
