@@ -27,6 +27,15 @@ test('a gossip storm counts as a failure, and instances that warn meanwhile are 
   expect(await world.passing()).toBe('abcd')
 })
 
+test.each([
+  ['failures', '_unwritten:web-1', 'abcd'],
+  ['drains', '_service_maintenance:_unwritten:web-1', 'd'],
+])('%s that agents announce by gossip count like written ones', async (_, mark, passing) => {
+  const world = await new World().begin('abcd')
+  world.check('abc', mark, 'critical', 'web-1')
+  expect(await world.passing()).toBe(passing)
+})
+
 test('a warning brings no dead instance back', async () => {
   const world = await new World().begin('abc')
   world.set('a', 'critical')
