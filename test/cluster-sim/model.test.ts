@@ -75,8 +75,8 @@ test.each(['registry', 'alarms', 'tokens'] as const)(
 test('the registry finds DNS that answers with failed instances', async () => {
   const bundles = await edited({
     file: 'src/dns/answer/candidates.ts',
-    find: 'candidateOf(healthOf(instance), onlyPassing) : out',
-    replace: 'candidateOf(healthOf({ ...instance, checks: [] }), onlyPassing) : out',
+    find: 'candidateOf(healthOf(instance), onlyPassing) : noCandidate',
+    replace: 'candidateOf(healthOf({ ...instance, checks: [] }), onlyPassing) : noCandidate',
   })
   const { differences } = await run('registry', 1, bundles, 15)
   expect(differences.length).toBeGreaterThan(0)

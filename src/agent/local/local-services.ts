@@ -198,7 +198,7 @@ export class LocalServices implements LocalAgent {
     // The heartbeat for a shared ID may come from the instance that is still registered.
     if (kind === 'check' && this.#checks.sharersOf(id).length > 0) return []
     const found = kind === 'check' ? expired.withCheck(id) : [expired.get(id) ?? []].flat()
-    const ownAddress = this.catalogSync.registrations().node.address
+    const ownAddress = this.catalogSync.registrations().node?.address
     return found.map((instance) => ({
       services: instance.services,
       checkIds: instance.checks.map(({ data }) => data.id),
