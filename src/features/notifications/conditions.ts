@@ -1,6 +1,6 @@
 /** The rows for the conditions that agents report to the leader: one for each code, namespace and peer, however many nodes have it. */
 import { counted } from '../../base/counted.ts'
-import type { Authorizer } from '../../ports/access.ts'
+import { hasRightIn, type Authorizer } from '../../ports/access.ts'
 import type { ConditionGroup } from '../../ports/conditions.ts'
 import { healthOfNode, isCritical, noCheck, noLabels, recordOf } from './evidence.ts'
 import { conditionPrefix, failureKey, peerCheckId, type Failure } from './records.ts'
@@ -32,11 +32,14 @@ interface PlacedGroup extends ConditionGroup {
 
 /**
  * PagerDuty pages nobody for an alert that is open, so with one for each code, a full dev would mute a full prod.
- * What the parts of a report do not cover stays without a namespace: `default`, and whatever did not fit.
+ * What the parts of a report do not cover stays without a namespace: `default`, whatever did not fit, and the
+ * namespaces that the token may not list.
  */
-function byNamespace(group: ConditionGroup): readonly PlacedGroup[] {
+function byNamespace(group: ConditionGroup, viewer: Authorizer | undefined): readonly PlacedGroup[] {
+  const isListed = (name: string): boolean => !viewer || seesDetails(viewer) || hasRightIn(viewer, name)
   const reports = group.nodes.flatMap((report): ConditionGroup['nodes'] => {
-    const { node, isServer, parts = [], namespaceCount = 1 } = report
+    const { node, isServer, namespaceCount = 1 } = report
+    const parts = report.parts?.filter(({ namespace }) => isListed(namespace)) ?? []
     const restCount = namespaceCount - parts.length
     const rest = restCount > 0 ? [{ ...report, namespaceCount: restCount }] : []
     return [...rest, ...parts.map((part) => ({ ...part, node, isServer }))]
@@ -90,7 +93,8 @@ function nodeRows(
   groups: readonly ConditionGroup[],
   viewer: Authorizer | undefined,
 ): readonly ConditionRow[] {
-  return groups.flatMap(byNamespace).flatMap(({ code, severity, namespace, nodes: all }) => {
+  const placed = groups.flatMap((group) => byNamespace(group, viewer))
+  return placed.flatMap(({ code, severity, namespace, nodes: all }) => {
     if (all.length === 0 || severity !== 'action') return []
     const about = (seesDetails(viewer) && detailsOf(code, all, viewer)) || outlineOf(code, all, viewer)
     const check = { ...noCheck, checkId: conditionPrefix + code, ...about }

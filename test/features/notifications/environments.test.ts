@@ -163,3 +163,18 @@ test('neither hidden instances nor an external node of its name place a host', a
   become('critical')
   expect(await pages(world)).toMatchObject([{ Namespaces: 'dev' }])
 })
+
+test.for([
+  ['', [undefined]],
+  ['namespace "dev" { node_prefix "" { policy = "read" } }', [undefined, 'dev']],
+  ['operator = "read"', ['dev', 'prod']],
+] as const)(
+  'a condition names only the namespaces that a token with %j may list',
+  async ([rules, expected]) => {
+    const world = new World(pager)
+    const { access } = tokens({ watch: `node_prefix "" { policy = "read" } ${rules}` })
+    world.authorizerOf = async () => (await access.callers.of('watch')).authorizer
+    fill(world, ['dev', 'prod'])
+    expect((await pages(world)).map(({ Namespace }) => Namespace)).toEqual(expected)
+  },
+)
