@@ -84,7 +84,7 @@ function peerRows(group: ConditionGroup, viewer: Authorizer | undefined): readon
         ...(namespace && { namespace }),
       }),
       // The report has limited it already, and `recordOf` would cut off the remedy.
-      output: message,
+      output: seesDetails(viewer) ? message : 'details need operator:read',
     }))
   return [...new Map(rows.map((row) => [failureKey(row), { row, group }])).values()]
 }

@@ -169,3 +169,16 @@ test('a token without peering:read learns of no peer, and its watch says so', as
   expect(await pages(world)).toMatchObject([{ Checks: [{ Reason: 'excluded' }] }])
   expect(world.codes).toEqual(['notifications-limited'])
 })
+
+test('the message about a peer may name services, so it needs operator:read', async () => {
+  const world = new World(pager)
+  const { access } = tokens({ watch: 'node_prefix "" { policy = "read" } peering = "read"' })
+  world.authorizerOf = async () => (await access.callers.of('watch')).authorizer
+  raise(world, ['east'])
+  expect(await pages(world)).toMatchObject([
+    {
+      Title: '[CRITICAL] dc1: peering-down for peer east',
+      Checks: [{ Output: 'details need operator:read' }],
+    },
+  ])
+})
