@@ -48,6 +48,8 @@ interface Alert {
   dueAtMs: number
   failures: number
   isSending: boolean
+  /** The message whose last attempt failed. It keeps its ID, by which receivers recognise a duplicate. */
+  unsent?: { readonly id: string; readonly hasEnded: boolean } | undefined
 }
 
 export class DirectAlerts {
@@ -158,19 +160,20 @@ export class DirectAlerts {
 
   async #send(watch: HealthWatch, alert: Alert): Promise<void> {
     const { registry, clock, log, deliver: send = deliver } = this.#parts
-    const { hasEnded } = alert
+    const { hasEnded, unsent } = alert
+    const id = unsent?.hasEnded === hasEnded ? unsent.id : registry.newId()
     // An attempt that times out may have arrived.
-    Object.assign(alert, { isSending: true, isOpen: true, dueAtMs: Infinity })
+    Object.assign(alert, { isSending: true, isOpen: true, dueAtMs: Infinity, unsent: { id, hasEnded } })
     let waitMs = watch.repeatMs || Infinity
     try {
-      const message = await this.#messageOf(watch, alert, hasEnded)
+      const message = await this.#messageOf(watch, { ...alert, hasEnded }, id)
       const attempt = {
         datacenter: registry.datacenter,
         index: registry.state.applied,
         signal: this.#aborting.signal,
       }
       await send(watch, message, { ...attempt, nowMs: registry.nowMs(), isShort: alert.failures >= 3 })
-      Object.assign(alert, { isOpen: !hasEnded, failures: 0 })
+      Object.assign(alert, { isOpen: !hasEnded, failures: 0, unsent: undefined })
     } catch (error) {
       if (alert.failures === 0 && !this.#running.cancelled)
         log.warn('could not send an alert; retrying', {
@@ -184,7 +187,11 @@ export class DirectAlerts {
     Object.assign(alert, { isSending: false, dueAtMs: Math.min(alert.dueAtMs, clock.nowMs() + waitMs) })
   }
 
-  async #messageOf(watch: HealthWatch, { code, server, since }: Alert, hasEnded: boolean): Promise<Outgoing> {
+  async #messageOf(
+    watch: HealthWatch,
+    { code, server, since, hasEnded }: Alert,
+    id: string,
+  ): Promise<Outgoing> {
     const { registry, authorizerOf } = this.#parts
     const mayRead = await authorizerOf(watch.token).then(seesDetails, () => false)
     const details = mayRead ? this.#detailsOf(code) : 'details need operator:read'
@@ -199,7 +206,7 @@ export class DirectAlerts {
     return {
       watch: watch.name,
       sequence: 0,
-      id: registry.newId(),
+      id,
       event: hasEnded ? 'recovery' : 'failure',
       time: Math.floor(registry.nowMs() / 1_000),
       changes: [changeOf(row, { reason: hasEnded ? 'passing' : '' })],

@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto'
 import { setImmediate } from 'node:timers/promises'
 import { expect, onTestFinished, test } from 'vitest'
 import { denied } from '../../../src/access/authorizers.ts'
@@ -23,6 +24,8 @@ function aServer(fields: object = {}, { hasData = false } = {}) {
     leader: hasData ? undefined : ('s2' as string | undefined),
     codes: ['no-leader', 'notifications-differ'],
     isReceiverDown: false,
+    /** Of each attempt. */
+    ids: [] as string[],
     viewer: undefined as Authorizer | undefined,
     log,
     gossip,
@@ -40,7 +43,7 @@ function aServer(fields: object = {}, { hasData = false } = {}) {
     state: log.store,
     datacenter: 'dc1',
     nowMs: () => 1_800_000_000_000 + clock.nowMs(),
-    newId: () => 'id',
+    newId: randomUUID,
     raft: () => ({ servers: names.map((node) => ({ node, leader: node === world.leader })) }),
     conditions: () => world.codes.map((code) => ({ code, message: 'misses s2, s3' })),
   } as unknown as DirectParts['registry']
@@ -52,6 +55,7 @@ function aServer(fields: object = {}, { hasData = false } = {}) {
     watches: () => [watchOf(fields)],
     authorizerOf: async () => world.viewer,
     async deliver(watch, message, attempt) {
+      world.ids.push(message.id)
       if (world.isReceiverDown) throw new Error('connection refused')
       bodies.push(JSON.parse(bodyOf(watch, message, attempt)))
       return 'ok'
@@ -105,9 +109,19 @@ test('both messages wait for a receiver that is down', async () => {
   }
 })
 
+test('a message keeps its ID for each attempt, and its recovery has another', async () => {
+  const world = Object.assign(aServer(), { leader: undefined as string | undefined, isReceiverDown: true })
+  await world.after(60)
+  world.leader = 's2'
+  await world.after(60)
+  expect(world.ids.length).toBeGreaterThan(4)
+  expect(new Set(world.ids).size).toBe(2)
+})
+
 test('Alertmanager is reminded, or it would resolve the alert', async () => {
   const world = Object.assign(aServer({ format: 'alertmanager' }), { leader: undefined })
   expect(await world.after(170)).toHaveLength(3)
+  expect(new Set(world.ids).size).toBe(3)
 })
 
 test("a later leader resolves each server's key at PagerDuty, and a follower its own", async () => {
