@@ -126,12 +126,10 @@ export class DirectAlerts {
     const servers = leader === self ? [self, ...listed] : [self]
     for (const { name, hasConditions, format } of this.#parts.watches()) {
       if (!hasConditions || !isStateful(format)) continue
-      for (const server of servers)
-        Object.assign(this.#alertOf(name, 'no-leader', server, 0), {
-          isOpen: true,
-          hasEnded: true,
-          dueAtMs: 0,
-        })
+      const orphans = servers.map((server) => this.#alertOf(name, 'no-leader', server, 0))
+      // An operator may have restarted this server to correct its watches.
+      orphans.push(this.#alertOf(name, 'notifications-differ', self, 0))
+      for (const alert of orphans) Object.assign(alert, { isOpen: true, hasEnded: true, dueAtMs: 0 })
     }
   }
 

@@ -124,7 +124,7 @@ test('Alertmanager is reminded, or it would resolve the alert', async () => {
   expect(new Set(world.ids).size).toBe(3)
 })
 
-test("a later leader resolves each server's key at PagerDuty, and a follower its own", async () => {
+test("a later leader resolves each server's key at PagerDuty, and a restarted follower its own keys", async () => {
   const pager = { format: 'pagerduty' }
   const [trigger] = await Object.assign(aServer(pager), { leader: undefined }).after(40)
   const keysAfterRestart = async (leader: string): Promise<unknown[]> => {
@@ -133,8 +133,11 @@ test("a later leader resolves each server's key at PagerDuty, and a follower its
     return events.map((event) => event['dedup_key'])
   }
   expect(trigger).toMatchObject({ event_action: 'trigger' })
-  expect(await keysAfterRestart('s2')).toEqual([trigger?.['dedup_key']])
-  expect(new Set(await keysAfterRestart('s1')).size).toBe(3)
+  const differing = aServer(pager)
+  differing.gossip.tell('update', serverMember('s2', 'dc1'))
+  const [difference] = await differing.after(310)
+  expect(await keysAfterRestart('s2')).toEqual([trigger?.['dedup_key'], difference?.['dedup_key']])
+  expect(new Set(await keysAfterRestart('s1')).size).toBe(4)
   expect(await Object.assign(aServer({}, { hasData: true }), { leader: 's1' }).after(100)).toEqual([])
 })
 
