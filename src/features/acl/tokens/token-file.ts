@@ -18,7 +18,9 @@ export async function readTokens(file: string): Promise<StoredTokens> {
   try {
     const { configured, ...stored } = JSON.parse(await readFile(file, 'utf8')) as Record<string, unknown>
     // Consul's name for the recovery token before 1.11.
-    const secrets = textsIn({ agent_recovery: stored['agent_master'], ...stored })
+    const texts = Object.entries(textsIn({ agent_recovery: stored['agent_master'], ...stored }))
+    // An empty token hides the configured one, but the programs that wrote no hashes ignored it.
+    const secrets = Object.fromEntries(texts.filter(([, text]) => text !== '' || configured))
     return { secrets, configured: configured ? textsIn(configured) : undefined }
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return { secrets: {}, configured: undefined }
@@ -28,7 +30,7 @@ export async function readTokens(file: string): Promise<StoredTokens> {
 }
 
 const textsIn = (json: object): ByPurpose =>
-  Object.fromEntries(Object.entries(json).filter(([, text]) => typeof text === 'string' && text !== ''))
+  Object.fromEntries(Object.entries(json).filter(([, text]) => typeof text === 'string'))
 
 export function writeTokens(file: string, { secrets, configured }: StoredTokens): Promise<void> {
   return fileWrites.run(file, () => replaceFile(file, JSON.stringify({ ...secrets, configured })))

@@ -63,6 +63,12 @@ test('tokens that were set survive a restart and win over the configuration', as
   expect(statSync(join(folder, 'acl-tokens.json')).mode & 0o777).toBe(0o600)
 })
 
+test('a token that was cleared does not return with a restart', async () => {
+  const folder = newFolder()
+  await (await open({ default: 'd' }, folder)).set('default', '')
+  expect((await open({ default: 'd' }, folder)).get('default')).toBe('')
+})
+
 test('a file of Consul is understood', async () => {
   const folder = newFolder()
   writeFileSync(join(folder, 'acl-tokens.json'), '{"agent_master":"m","default":"d"}')
