@@ -208,6 +208,8 @@ test('a check of the type "session" is refused, and a stored one is named as the
       /^apply failed: Check 'sess' is in critical state.*type "session".*Use a TTL check/,
     ),
   })
+  const removal = [{ Check: { Verb: 'delete', Check } }]
+  expect(await ask(api, 'PUT /v1/txn', { body: removal })).toMatchObject({ status: 200 })
 })
 
 test.each([{ Behavior: 'release' }, { Behavior: 'delete' }, { TTL: '0s' }, { TTL: '24h' }])(

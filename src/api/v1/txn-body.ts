@@ -163,7 +163,9 @@ function onService({ Verb, Node: node, Service: body }: NonNullable<Body['Servic
 function onCheck({ Verb, Check: body }: NonNullable<Body['Check']>): Operation {
   const { Node: node, ModifyIndex: index } = body
   if (node === '' && Verb === 'delete') throw refusal('Must provide node')
-  return { on: 'check', verb: Verb, node, check: checkOfNode(body, node), index }
+  // The other verbs only need the ID, and must work for a stored check of a type that is refused.
+  const check = checkOfNode(Verb === 'set' || Verb === 'cas' ? body : { ...body, Type: '' }, node)
+  return { on: 'check', verb: Verb, node, check, index }
 }
 
 function refusal(reason: string): RegistryError {
