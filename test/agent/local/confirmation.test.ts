@@ -328,14 +328,14 @@ test('an unconfirmed check that has failed needs SuccessBeforePassing successes'
 })
 
 test.each([
-  ['an application', {}],
-  ['a container', { [ownerKey]: 'c1' }],
-])('the registration of %s confirms and renews its TTL check', async (_, meta) => {
+  ['an application', {}, 'passing'],
+  ['a container', { [ownerKey]: 'c1' }, 'critical'],
+])('after a return, the registration of %s (%j) leaves its TTL check %s', async (_, meta, status) => {
   const { agent, catalog, clock } = await returned(await running(ttl(30_000)))
   clock.advance(20_000)
   await agent.registerService(aService('web', { meta }), [aDefinition(ttl(30_000))], false)
-  expect(statusIn(catalog)).toBe('passing')
+  expect(statusIn(catalog)).toBe(status)
   clock.advance(20_000)
-  expect(agent.checks().get('service:web')?.status).toBe('passing')
+  expect(agent.checks().get('service:web')?.status).toBe(status)
   await agent.stop()
 })
