@@ -8,8 +8,8 @@ import { currentTags, node, SyncWorld } from './sync-world.ts'
 
 const all = ['db', 'foreign', 'web']
 
-function aWorld(level: number = level11) {
-  const world = new SyncWorld('passing', { ...currentTags, format: String(level11) })
+function aWorld(level: number = level11, agentLevel: number = level11) {
+  const world = new SyncWorld('passing', { ...currentTags, format: String(agentLevel) })
   world.log.write({ type: 'raise-format-level', level })
   const withTags = (more: Record<string, string>) => ({
     ...world.member,
@@ -63,6 +63,20 @@ test('servers of the last release get neither marks nor the process of a failed 
   await world.comeBack(otherProcess, { web: 'failed' })
   expect(await world.offeredAfter(17)).toEqual(all)
   expect(JSON.stringify(world.commands)).not.toContain('process')
+})
+
+test('an agent of the last release, which cannot confirm single instances, returns without marks', async () => {
+  const world = aWorld(level11, level11 - 1)
+  await world.comeBack(otherProcess)
+  expect(await world.offeredAfter(17)).toEqual(all)
+})
+
+test('the inventory of a reinstalled host leaves the marks to the leader', async () => {
+  const world = aWorld()
+  await world.announce({ web: 'failed' })
+  await world.comeBack(otherProcess, { web: 'failed' })
+  await world.inventory(['db', 'web'], { hasLostData: true })
+  expect(world.checkIds()).toContain('_unwritten:web')
 })
 
 test('a new process gets no traffic until it confirms, however long that takes', async () => {

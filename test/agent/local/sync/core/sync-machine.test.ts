@@ -120,6 +120,14 @@ describe('an inventory', () => {
     expect(lines.includes('inventory web db')).toBe(follows)
   })
 
+  test('of a failed node is sent again at once when a service has been confirmed', () => {
+    const world = Object.assign(new World(), { standing: 'failed' })
+    play(world, 'refuse forbidden write token=old; register web token=old; wait 0')
+    expect(effectsOf(world, 'inventory')).toMatchObject([{ inventory: { unconfirmedIds: ['web'] } }])
+    play(world, 'register web token=new; wait 0')
+    expect(effectsOf(world, 'inventory')).toMatchObject([{ inventory: { unconfirmedIds: [] } }])
+  })
+
   test('whose ticket is void is sent three times without a pause', () => {
     const world = synced('refuse void-ticket inventory')
     play(world, 'sync-requested; wait 0')
