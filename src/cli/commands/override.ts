@@ -64,10 +64,15 @@ export const servicesOverride = agentCommand({
     }
     if (!change) return cli.print(await remove(api, flags))
     const targets = await targetsOf(api, flags)
-    await api.put(
-      overridePath,
-      targets.map((target) => ({ ...target, ...change })),
-    )
+    const put = (what: object): Promise<unknown> =>
+      api.put(
+        overridePath,
+        targets.map((target) => ({ ...target, ...what })),
+      )
+    await put(change).catch((error: unknown) => {
+      if (!refusesWithTag(error)) throw error
+      return put({ ...change, WithTag: undefined })
+    })
     cli.print(
       columns(
         targets.map(({ Node, ServiceID }) => [`Overridden: ${ServiceID} on ${Node}${inNamespace(api)}`]),
@@ -81,6 +86,9 @@ export const overridePath = '/v1/catalog/override'
 /** Whether the flags mean every instance with the tag, including those that register later. */
 const isSelector = (flags: Flags): boolean =>
   !!flags['with-tag'] && flags.node === undefined && flags.id === undefined
+
+/** A leader of 0.11.0 does. A rollback must not wait for the upgrade, so only the present instances get the weight. */
+const refusesWithTag = (error: unknown): boolean => String(error).includes('unknown field "WithTag"')
 
 /** Undefined if the flags set nothing. */
 function changeOf(flags: Flags): object | undefined {
@@ -136,15 +144,11 @@ async function remove(api: AgentApi, flags: Flags): Promise<string> {
   const ofTag = async () =>
     (await instancesOf(api, flags)).map(({ Node, ServiceID }) => ({ node: Node, 'service-id': ServiceID }))
   const removesWeights = part === undefined || /weights/i.test(part)
+  const removesSelector = isSelector(flags) && removesWeights && (await hasWeightsByTag(api, flags))
   const selections =
     flags['with-tag'] === undefined
       ? [{ node: flags.node, 'service-id': flags.id }]
-      : [
-          ...(await ofTag()),
-          ...(isSelector(flags) && removesWeights
-            ? [{ 'with-tag': flags['with-tag'], part: 'weights' }]
-            : []),
-        ]
+      : [...(await ofTag()), ...(removesSelector ? [{ 'with-tag': flags['with-tag'], part: 'weights' }] : [])]
   let isRemoved = false
   for (const selection of selections) {
     const { body } = await api.send('DELETE', overridePath, {
@@ -153,6 +157,12 @@ async function remove(api: AgentApi, flags: Flags): Promise<string> {
     if (api.read<boolean>(body)) isRemoved = true
   }
   return isRemoved ? 'Removed\n' : 'There was no such override\n'
+}
+
+/** A leader of 0.11.0 has none. It ignores `?with-tag`, and would remove the weights of the whole service. */
+async function hasWeightsByTag(api: AgentApi, { name }: Flags): Promise<boolean> {
+  const all = await api.get<readonly Override[]>(`${overridePath}s`, { service: name })
+  return all.some(({ WithTag, Origins }) => WithTag ?? Origins.Weights?.WithTag)
 }
 
 async function list(api: AgentApi, { node, id, name, 'with-tag': tag }: Flags): Promise<string> {
