@@ -1,6 +1,7 @@
 /**
  * The leader removes parts whose TTL has expired, and overrides whose instance or node has been absent for too long.
- * A node's maintenance stays, because a host may be away for a repair for any time, and must not serve when it returns.
+ * A node's maintenance waits for its host, which may be away for a repair for any time. It expires only if another host
+ * then takes the name, as in an autoscaling group.
  */
 import type { Registry } from '../../ports/registry.ts'
 import type { Tools } from '../../ports/tools.ts'
@@ -8,7 +9,7 @@ import { Lifetimes, type WallClock } from '../../server/leader/lifetimes.ts'
 import type { LeaderTask } from '../../server/leader/task-loop.ts'
 import type { StateReader } from '../../state/reader.ts'
 import { nodeIdOf } from './following.ts'
-import { describe, partNames, parts, targetOf, type Origin, type OverrideRecord } from './record.ts'
+import { describe, keyOf, partNames, parts, targetOf, type Origin, type OverrideRecord } from './record.ts'
 import { hasTag } from './selectors.ts'
 import { inPortions, isPresent, overrideTable, type OverrideChange } from './table.ts'
 
@@ -24,15 +25,17 @@ interface ExpiryContext {
   readonly isPresent: boolean
   /** The node's ID in the catalog. Any change to a record stores it. */
   readonly nodeId?: string | undefined
+  /** The ID that the node had when it went. */
+  readonly formerId?: string | undefined
 }
 
 /** What must change in the record now, if anything. Pure. */
 export function dueChange(record: OverrideRecord, moment: ExpiryContext): OverrideChange | undefined {
-  const { nowMs, retentionMs, leftMs, isPresent, nodeId = record.nodeId } = moment
+  const { nowMs, retentionMs, leftMs, isPresent, nodeId = record.nodeId, formerId = nodeId } = moment
   const { origins, absentSince = 0 } = record
   const about = { ...targetOf(record), cas: record.modifyIndex }
-  const isOfNode = record.serviceName === ''
-  if (!isPresent && !isOfNode && absentSince > 0 && leftMs({ expiresAt: absentSince + retentionMs }) <= 0)
+  const isGone = record.serviceName === '' ? nodeId !== formerId : !isPresent
+  if (isGone && absentSince > 0 && leftMs({ expiresAt: absentSince + retentionMs }) <= 0)
     return { ...about, remove: parts }
   const remove = parts.filter((part) => {
     const origin = origins[partNames[part]]
@@ -72,6 +75,10 @@ export function expireOverrides({ registry, log, clock }: ExpiryParts, retention
   const all = state.table(overrideTable).all()
   const lifetimes = new Lifetimes(registry, clock)
   const leftMs: ExpiryContext['leftMs'] = (period) => lifetimes.leftMs(period)
+  // The registration of a new host overwrites the ID in the record.
+  let formerIds = new Map<string, string | undefined>()
+  const formerIdOf = (record: OverrideRecord): string | undefined =>
+    formerIds.get(keyOf(record)) ?? record.nodeId
   const changeOf = (record: OverrideRecord): OverrideChange | undefined =>
     dueChange(record, {
       nowMs: registry.nowMs(),
@@ -79,6 +86,7 @@ export function expireOverrides({ registry, log, clock }: ExpiryParts, retention
       leftMs,
       isPresent: hasTarget(state, record),
       nodeId: nodeIdOf(state, record.node),
+      formerId: formerIdOf(record),
     })
   return {
     purpose: 'expire overrides',
@@ -93,6 +101,8 @@ export function expireOverrides({ registry, log, clock }: ExpiryParts, retention
         }
       }
       const records = all.run().value
+      const absent = records.filter(({ absentSince }) => absentSince)
+      formerIds = new Map(absent.map((record) => [keyOf(record), formerIdOf(record)]))
       if (records.length === 0) return Infinity
       return Math.min(lookEveryMs, retentionMs, untilExpiryMs(records, leftMs))
     },

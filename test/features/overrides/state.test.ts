@@ -266,6 +266,32 @@ test('an override expires when its instance has been gone for the whole time, wh
   stop()
 })
 
+test.each([
+  ['the same host', 1, 1_800_000, ['repair']],
+  ['a reinstalled host', 2, 300_000, ['repair']],
+  ['another host', 2, 1_800_000, []],
+])('%s (ID %i) that takes the name of a drained node after %i ms has %j', async (_, id, awayMs, kept) => {
+  const { registry, clock, elect } = leader(600_000)
+  const register = (digit: number) => {
+    const node = aNode({ id: `00000000-0000-0000-0000-00000000000${digit}`, name: 'host-9' })
+    registry.apply({ type: 'register', node, skipNodeUpdate: false, service: undefined, checks: [] })
+  }
+  const pass = (ms: number) => {
+    const endMs = clock.nowMs() + ms
+    return clock.advanceUntil(() => clock.nowMs() > endMs, 10_000)
+  }
+  const stop = elect()
+  register(1)
+  registry.apply(changeOverrides([setting({ ...host, node: 'host-9' }, { maintenance: 'repair' })]))
+  registry.apply({ type: 'deregister', node: 'host-9', serviceId: '', checkId: '' })
+  await pass(awayMs)
+  register(id)
+  await pass(1_800_000)
+  const rows = registry.state.table(overrideTable).rows().all()
+  expect(rows.map(({ maintenance }) => maintenance)).toEqual(kept)
+  stop()
+})
+
 test("a node's maintenance outlasts any absence, and a selector only its last instance's", async () => {
   const { registry, clock, elect } = leader(600_000)
   const rows = () => registry.state.table(overrideTable).rows().all()
