@@ -112,7 +112,10 @@ test('the order in which Go sends the entries of a map makes no difference', asy
 
 test('usual records need no more memory', async () => {
   const { registry } = (world = registryWorld())
-  await register({ Meta: { 'consul-network-segment': '' } }, { Tags: null, Proxy: unsetProxy, Connect: { Native: false } })
+  await register(
+    { Meta: { 'consul-network-segment': '' } },
+    { Tags: null, Proxy: unsetProxy, Connect: { Native: false } },
+  )
   const { services = [] } = registry.state.node('n1').run().value ?? {}
   expect(services.filter((service) => 'asSent' in service)).toEqual([])
 })
