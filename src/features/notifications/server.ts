@@ -89,13 +89,7 @@ export function openNotifications(server: ServerPorts): Notifications {
       context = core
       return notificationHandlers(() => notifier)(core)
     },
-    inNamespace: (inside) => ({
-      handlers: notificationHandlers(
-        () => undefined,
-        () => context,
-      ),
-      whileLeader: (ofLeader) => ofLeader(expireSilences(inside.registry, tools.clock)),
-    }),
+    inNamespace: (inside) => silencesIn(inside, () => context),
     whileServer(cluster) {
       pool = cluster.pool
       publishWatches(pool, watches)
@@ -131,6 +125,16 @@ export function openNotifications(server: ServerPorts): Notifications {
       if (notifier) notifier.configure(watches)
       else void startIfNeeded()
     },
+  }
+}
+
+function silencesIn(
+  { registry, tools }: ServerPorts,
+  rootContext: () => RegistryContext | undefined,
+): FeatureOnServer {
+  return {
+    handlers: notificationHandlers(() => undefined, rootContext),
+    whileLeader: (repeat) => repeat(expireSilences(registry, tools.clock)),
   }
 }
 

@@ -47,27 +47,29 @@ interface Observers {
   readonly admits: (id: string) => boolean
 }
 
-export async function joinRaft(
-  parts: RaftNodeParts,
-  { timeline, agreement, admits }: Observers,
-): Promise<RaftServer> {
-  const { config, nodeId, grpc, state, onFatal } = parts
-  const { clock, random, log, metrics } = parts.tools
-  const { servers, credentials } = parts.network
-  const raftLog = log.child({ area: 'raft' })
-  const identity = { node: nodeId, cluster: config.datacenter }
+function openTransport(
+  { network: { servers, credentials }, state, grpc }: RaftNodeParts,
+  { agreement: { mayJoin }, admits }: Observers,
+  identity: Readonly<Record<'node' | 'cluster', string>>,
+  log: Tools['log'],
+): GrpcPeerTransport {
   const addressOf = (id: string, configured: string): string => servers.addressOf(id, configured)
   const clusterId = (): string | undefined => state.metadata('cluster-id')
-  const transportParts = {
-    log: raftLog,
-    addressOf,
-    clusterId,
-    mayJoin: agreement.mayJoin,
-    admits,
-    credentials,
-  }
-  const transport = new GrpcPeerTransport(transportParts, identity)
+  const transport = new GrpcPeerTransport(
+    { log, addressOf, clusterId, mayJoin, admits, credentials },
+    identity,
+  )
   transport.addTo(grpc)
+  return transport
+}
+
+export async function joinRaft(parts: RaftNodeParts, observers: Observers): Promise<RaftServer> {
+  const { config, nodeId, onFatal } = parts
+  const { timeline, agreement } = observers
+  const { clock, random, log, metrics } = parts.tools
+  const raftLog = log.child({ area: 'raft' })
+  const identity = { node: nodeId, cluster: config.datacenter }
+  const transport = openTransport(parts, observers, identity, raftLog)
   const { dataDir } = config
   if (dataDir !== undefined) {
     warnOfConsulData(dataDir, log)
