@@ -52,7 +52,8 @@ export function decodeUnwritten(
 ): (kind: OutKind, serviceId: string) => boolean {
   if (!tag) return () => false
   if (tag === everything) return (kind) => kind === 'failed'
-  const keys = new Set(tag.match(new RegExp(`.{${keyLength}}`, 'g')))
+  const starts = Array.from({ length: tag.length / keyLength }, (_, at) => at * keyLength)
+  const keys = new Set(starts.map((start) => tag.slice(start, start + keyLength)))
   const has = (kind: OutKind, serviceId: string): boolean => keys.has(keyOf(namespace, kind, serviceId))
   const all = { failed: has('failed', ''), withdrawn: has('withdrawn', '') }
   return (kind, serviceId) => all[kind] || has(kind, serviceId)
