@@ -1,6 +1,5 @@
 /** Streams of changes, read as a browser reads them. */
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { testNamespace } from '../support/test-namespace.ts'
 import { Cancellation } from '../../src/base/cancellation.ts'
 import type { Command, RegisterCommand, ServiceData } from '../../src/state/index.ts'
 import { readEvents, type ReceivedEvent } from '../support/event-reader.ts'
@@ -172,7 +171,6 @@ test('deleting thousands of keys resets their followers, and no others', async (
 })
 
 test('restoring a snapshot resets all clients', async () => {
-  if (testNamespace) world.registry.stores.apply(2, { type: 'raise-format-level', level: 8 })
   apply(put('a', 'old'))
   const archive = [...world.registry.stores.snapshot()]
   apply(put('a', 'new'))

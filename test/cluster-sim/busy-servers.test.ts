@@ -79,6 +79,13 @@ test.each(['interval-not-announced', 'interval-without-offer'])(
   },
 )
 
+/** On some routes, 0.11.0 sends traffic to an instance with weight 0. */
+function withoutZeroWeight(step) {
+  const { operation } = step
+  if (operation?.type !== 'override' || operation.parts?.weight !== 0) return step
+  return { ...step, operation: { ...operation, parts: { weight: 3 } } }
+}
+
 /** With access control, the model's `acl.token_ttl` of a second allows no offer. */
 test.each([[3, ['b']], ...ifFull([23, []], [2, ['b', 's3']])] as const)(
   'every reader agrees with the model of the registry with seed %i, and the last release on %j',
@@ -86,7 +93,9 @@ test.each([[3, ['b']], ...ifFull([23, []], [2, ['b', 's3']])] as const)(
     const confirmations = new Confirmations()
     const onTrace = confirmations.note.bind(confirmations)
     const runner = Object.assign(new SimulatedRunner(registry, bundles), { oldAgents, onTrace })
-    const plan = { ...registry.planOf(seed, false), hasBusyServers: true }
+    const drawn = registry.planOf(seed, false)
+    const steps = oldAgents.length > 0 ? drawn.steps.map(withoutZeroWeight) : drawn.steps
+    const plan = { ...drawn, steps, hasBusyServers: true }
     const { differences, isComplete } = await runner.run(plan, 30_000)
     expect(differences.map(describeDifference)).toEqual([])
     expect(isComplete).toBe(true)

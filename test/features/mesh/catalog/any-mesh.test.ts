@@ -1,7 +1,6 @@
 import fc from 'fast-check'
 import { hash } from 'node:crypto'
 import { expect, test } from 'vitest'
-import { floorLevel } from '../../../../src/base/format-level.ts'
 import { Conversion } from '../../../../src/archive/consul/index.ts'
 import { inConsulFormat } from '../../../../src/archive/consul/to-consul.ts'
 import {
@@ -11,6 +10,7 @@ import {
 } from '../../../../src/features/mesh/catalog/queries.ts'
 import { freeIps, hashedOffset, virtualIps } from '../../../../src/features/mesh/virtual-ips.ts'
 import type { Command, StateStore } from '../../../../src/state/index.ts'
+import { ruleLevels } from '../../../../src/state/rule-levels.ts'
 import { aCheck, aNode } from '../../../state/builders.ts'
 import { ask } from '../../../support/api-world.ts'
 import { allTables, newStore } from '../../../support/new-store.ts'
@@ -29,7 +29,8 @@ import {
   sidecarOf,
 } from './world.ts'
 
-const level: Command = { type: 'raise-format-level', level: floorLevel }
+/** Old logs count their virtual IPs, as Consul does. virtual-ips.test.ts has the hashed ones. */
+const level: Command = { type: 'raise-format-level', level: ruleLevels.transparentProxies - 1 }
 const name = fc.constantFrom('web', 'Web', 'db')
 const node = fc.constantFrom('n1', 'n2')
 const service = fc.oneof(
@@ -151,7 +152,7 @@ test('the copy of a host answers like a server, without asking one', async () =>
   const property = fc.asyncProperty(histories, async (commands) => {
     const host = new TestHost()
     for (const target of copied) await host.get(`${target}&stale`)
-    for (const command of [level, ...commands]) {
+    for (const command of commands) {
       host.reached.registry.apply(command)
       await host.pass(300)
       for (const target of copied) {
