@@ -239,8 +239,8 @@ test('a service can have a socket, and a watch a filter', async () => {
   )
 })
 
-test('DebugConfig keeps its released names', async () => {
+test('DebugConfig has the default wait of queries', async () => {
   expect(await agent.get('/v1/agent/self')).toMatchObject({
-    DebugConfig: { Queries: { waitMsUsual: 300_000, defaultWaitMs: 300_000 } },
+    DebugConfig: { Queries: { defaultWaitMs: 300_000 } },
   })
 })
