@@ -360,7 +360,7 @@ export const onPurpose: readonly Difference[] = [
       }),
   },
   {
-    why: 'A server is registered once, and tells its release in its meta, as those of newer Consul do.',
+    why: 'A server tells its release in its meta, as those of newer Consul do.',
     ours(theirs) {
       return withMembers(theirs, (members) => {
         const { Meta: meta, NodeMeta: nodeMeta, ModifyIndex: modified } = members

@@ -16,12 +16,11 @@ function ofOurRelease(members: Members): Members {
   return members
 }
 
-/** Of nodes. The agent itself sends no release. Servers of Consul change their own node soon after its creation, or do not. */
+/** Of nodes. The agent itself sends no release. */
 function withRelease(members: Members): Members {
-  const { Node: node, Meta: meta, ModifyIndex: modified } = members
+  const { Node: node, Meta: meta } = members
   if (node !== 'server-1' || !meta) return members
-  const newer = { ...members, Meta: { ...meta, 'consul-version': release } }
-  return modified === undefined ? newer : { ...newer, ModifyIndex: 'created' }
+  return { ...members, Meta: { ...meta, 'consul-version': release } }
 }
 
 /** Cases whose answers cannot be compared, with the reason. */
