@@ -13,7 +13,7 @@ import { pageForEachTest } from './browser-page.ts'
 const net = await claimNet()
 const token = '11111111-2222-3333-4444-555555555555'
 const watch = (name: string) =>
-  `{ type = "health_changes", name = "${name}", for = "1s", recovery_for = "1s", token = "${token}", http_handler_config { path = "http://${net}.2:8080/${name}" } }`
+  `{ type = "health_changes", name = "${name}", for = "1s", recovery_for = "1s", conditions = false, token = "${token}", http_handler_config { path = "http://${net}.2:8080/${name}" } }`
 const agent = new AgentProcess(`${net}.1`, 'registry-server-1', [
   '-dev',
   `-hcl=acl { enabled = true, default_policy = "deny", tokens { initial_management = "${token}" } }`,

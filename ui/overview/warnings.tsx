@@ -35,15 +35,22 @@ export function useAllConditions(): AllConditions {
 function ownConditions(self: AgentSelf | undefined, listed: readonly Condition[]): readonly Condition[] {
   if (!self) return []
   const { NodeName: node, Server: isServer } = self.Config
-  const isListed = (code: string) =>
-    listed.some(({ Code, Node, Nodes }) => Code === code && (Nodes ?? [Node]).includes(node))
+  const isListed = (code: string) => listed.some(({ Code, Nodes }) => Code === code && Nodes.includes(node))
   const { tls, conditions = {} } = self.Stats
   const Role = isServer ? 'server' : 'client'
   // The warning begins earlier than the condition, and also covers the CA.
   const warning = tls?.['warning'] === conditions['certificate-expiring'] ? '' : (tls?.['warning'] ?? '')
   return Object.entries({ tls: warning, ...conditions })
     .filter(([code, message]) => message !== '' && !isListed(code))
-    .map(([Code, Message]) => ({ Node: node, Code, Message, Role }) as Condition)
+    .map(([Code, Message]) => ({
+      Node: node,
+      Nodes: [node],
+      Count: 1,
+      Code,
+      Message,
+      Severity: 'action',
+      Role,
+    }))
 }
 
 export function Warnings({ conditions: { all, self } }: { conditions: AllConditions }): ComponentChildren {
