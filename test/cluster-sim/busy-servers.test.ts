@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest'
 import { describeDifference } from '../model/run/report.ts'
 import { SimulatedRunner } from '../model/run/simulated-runner.ts'
+import type { Step } from '../model/registry/plan.ts'
 import { registry } from '../model/registry/topic.ts'
 import { ifFull, isFull } from '../support/full.ts'
 import { busyServers, confirmingPerSecond } from './busy-servers.ts'
@@ -80,9 +81,9 @@ test.each(['interval-not-announced', 'interval-without-offer'])(
 )
 
 /** On some routes, 0.11.0 sends traffic to an instance with weight 0. */
-function withoutZeroWeight(step) {
+function withoutZeroWeight(step: Step): Step {
   const { operation } = step
-  if (operation?.type !== 'override' || operation.parts?.weight !== 0) return step
+  if (operation.type !== 'override' || operation.parts?.weight !== 0) return step
   return { ...step, operation: { ...operation, parts: { weight: 3 } } }
 }
 
