@@ -246,6 +246,10 @@ export const conditionTable = {
     "Within the last hour, the client agent has moved to another cluster. Its applications now use that cluster's data",
     'None if you have rebuilt or replaced the cluster. Otherwise [bring the agent back](reference/recovery.md#which-cluster-a-client-agent-uses)',
   ),
+  'datacenter-detour': action(
+    'The server reaches another datacenter only [through another local server](datacenters.md#request-forwarding). Requests work, but depend on that server',
+    "Check the firewalls and routes between this server and that datacenter's server port (8300)",
+  ),
   'replication-stalled': action(
     'For 30 s, the leader has failed to [replicate](datacenters.md#replication) policies, roles, tokens or config entries from the primary datacenter. Token revocations and new deny rules have no effect here',
     'Fix the cause in the message, such as a deleted `acl.tokens.replication`',

@@ -1,8 +1,9 @@
 /**
  * Sends a request for another datacenter to a server there, over the same kind of link that agents in one datacenter
- * use. The server handles it like a local request.
+ * use. The server handles it like a local request. If this server reaches none of them, a neighbour sends it.
  */
 import type { Clock } from '../base/clock.ts'
+import { codeOf } from '../base/error-code.ts'
 import { failure } from '../base/failure.ts'
 import { pause } from '../base/pause.ts'
 import type { DatacenterDirectory } from '../agent/membership/datacenter-directory.ts'
@@ -18,6 +19,7 @@ import {
 } from '../ports/route.ts'
 import type { Cluster } from '../agent/membership/duplicate-datacenters.ts'
 import type { ServerMember } from '../agent/membership/tags.ts'
+import { detourHeader, type Detours } from './detours.ts'
 import type { Reachability } from './reachability.ts'
 import type { Commit } from '../ports/stamp.ts'
 import { hasRemainingWait, longHoldMs, withRemainingWait } from '../ports/blocking-query.ts'
@@ -26,6 +28,7 @@ interface RouterParts {
   readonly datacenters: DatacenterDirectory
   readonly link: AgentLink
   readonly reachability: Reachability
+  readonly detours: Pick<Detours, 'via' | 'find' | 'forget'>
   readonly clock: Clock
   readonly defaultWaitMs: number
   /** The other datacenter that a request is for; undefined for our own. */
@@ -42,6 +45,8 @@ interface Routing {
   readonly request: ClassifiedRequest
   readonly attempts: Attempts
   firstSentAtMs?: number
+  /** A server may have received it, and has not replied. */
+  isUnanswered?: true
 }
 
 const openingMsMax = 5_000
@@ -59,7 +64,7 @@ export class DatacenterRouter {
   /** Wraps a handler so that it also handles requests for other datacenters. */
   around(here: ClassifiedHandler): ClassifiedHandler {
     return (request) => {
-      const datacenter = this.#parts.elsewhere(request)
+      const datacenter = request.headers[detourHeader] ?? this.#parts.elsewhere(request)
       return datacenter === undefined ? here(request) : this.send(datacenter, request)
     }
   }
@@ -77,6 +82,60 @@ export class DatacenterRouter {
     const routed = { ...request, headers: this.#headersFor(request), stamp: undefined }
     const attempts = new Attempts(routed, this.#commits.get(datacenter))
     const routing = { datacenter, request: routed, attempts }
+    const reply =
+      detourHeader in request.headers
+        ? await this.#sendDirectly(clusters, routing)
+        : await this.#sendByAnyPath(clusters, routing, { ...request, stamp: undefined })
+    return reply ?? attempts.conclude(replyOf(failure('dc.unreachable')))
+  }
+
+  /** Undefined if there is no path. A neighbour gets the `original`, and routes it like one of its own. */
+  async #sendByAnyPath(
+    clusters: readonly Cluster[],
+    routing: Routing,
+    original: ClassifiedRequest,
+  ): Promise<ApiReply | undefined> {
+    const { detours } = this.#parts
+    const { datacenter } = routing
+    const known = detours.via(datacenter)
+    const detoured = known && (await this.#sendThrough(known, original, routing))
+    if (detoured) return detoured
+    // Searching meanwhile keeps the error from taking twice as long if the whole datacenter is down.
+    const search = this.isUnreachable(datacenter) ? detours.find(datacenter) : undefined
+    const reply = await this.#sendDirectly(clusters, routing)
+    if (reply) return reply
+    const finding = search ?? detours.find(datacenter)
+    const neighbour = mayChangePath(routing) ? await finding : undefined
+    return neighbour && this.#sendThrough(neighbour, original, routing)
+  }
+
+  /** Undefined if the neighbour is of no help, and the request may take another path. */
+  async #sendThrough(
+    neighbour: ServerMember,
+    original: ClassifiedRequest,
+    routing: Routing,
+  ): Promise<ApiReply | undefined> {
+    const { link, detours } = this.#parts
+    const { datacenter } = routing
+    const request = { ...original, headers: { ...original.headers, [detourHeader]: datacenter } }
+    let reply: ApiReply
+    try {
+      reply = await link.request(neighbour.address, this.#withRemainingWait(request, routing))
+      if (codeOf(reply) !== 'dc.unreachable') return reply
+      routing.isUnanswered = true
+    } catch (error) {
+      reply = replyOf(error)
+      if (!(error instanceof LinkLost)) return reply
+      if (!error.unsent) routing.isUnanswered = true
+    }
+    detours.forget(datacenter, neighbour)
+    return mayChangePath(routing) ? undefined : reply
+  }
+
+  /** Undefined if this server reaches none there. */
+  async #sendDirectly(clusters: readonly Cluster[], routing: Routing): Promise<ApiReply | undefined> {
+    const { datacenters } = this.#parts
+    const { datacenter, request, attempts } = routing
     for (const { id, servers } of clusters) {
       const reply = await this.#ask(servers, routing)
       if (!reply) continue
@@ -85,7 +144,7 @@ export class DatacenterRouter {
       if (isAnswer) datacenters.noteAnswer(datacenter, id, (clusters[0] as Cluster).id)
       return attempts.conclude(reply)
     }
-    return attempts.conclude(replyOf(failure('dc.unreachable')))
+    return undefined
   }
 
   /**
@@ -101,7 +160,8 @@ export class DatacenterRouter {
 
   /** True if none of its servers responded recently. Callers with a choice should try other datacenters first. */
   isUnreachable(datacenter: string): boolean {
-    const { datacenters, reachability } = this.#parts
+    const { datacenters, reachability, detours } = this.#parts
+    if (detours.via(datacenter)) return false
     const [first] = datacenters.clusters(datacenter) ?? []
     return first?.servers.every(({ address }) => reachability.lost.has(address)) ?? true
   }
@@ -109,7 +169,7 @@ export class DatacenterRouter {
   /** As in Consul, a local token counts as anonymous in another datacenter. */
   #headersFor({ headers, route }: ClassifiedRequest): ClassifiedRequest['headers'] {
     // The sender expected the cluster of this datacenter.
-    const { [clusterHeader]: _, 'x-consul-token': secret, ...others } = headers
+    const { [clusterHeader]: _, [detourHeader]: __, 'x-consul-token': secret, ...others } = headers
     const isSent = secret !== undefined && (route.isAboutToken || !this.#parts.isLocalToken(secret))
     // An anonymous caller is not told of hidden keys, but this one expects to be. It would take them for
     // absent, and a sync would prune them from its target.
@@ -160,7 +220,10 @@ export class DatacenterRouter {
           (each) => this.#sendTo(server, forCluster(each, cluster), routing),
           suspicion,
         )
-        if (!reply) continue
+        if (!reply) {
+          routing.isUnanswered = true
+          continue
+        }
         // A caller that gives up early reveals nothing about the server, and may do so every time.
         if (request.cancellation.cancelled) reachability.look(server, datacenter)
         // Maybe only this server is cut off from its leader. The next request should not wait for it too.
@@ -170,6 +233,7 @@ export class DatacenterRouter {
       } catch (error) {
         if (!(error instanceof LinkLost)) return replyOf(error)
         reachability.lost.add(server.address)
+        if (!error.unsent) routing.isUnanswered = true
         if (!attempts.survives(error)) return replyOf(error)
         // The agent that the file came from may be able to send it again.
         if (request.stream?.isSpent) return replyOf(failure('raft.not-leader'))
@@ -182,10 +246,19 @@ export class DatacenterRouter {
   }
 
   #sendTo({ address }: ServerMember, attempt: ClassifiedRequest, routing: Routing): Promise<ApiReply> {
-    const { link, clock, defaultWaitMs } = this.#parts
+    return this.#parts.link.request(address, this.#withRemainingWait(attempt, routing), routing.datacenter)
+  }
+
+  #withRemainingWait(attempt: ClassifiedRequest, routing: Routing): ClassifiedRequest {
+    const { clock, defaultWaitMs } = this.#parts
     const nowMs = clock.nowMs()
     const elapsedMs = nowMs - (routing.firstSentAtMs ??= nowMs)
-    const sent = elapsedMs === 0 ? attempt : withRemainingWait(attempt, elapsedMs, defaultWaitMs)
-    return link.request(address, sent, routing.datacenter)
+    return elapsedMs === 0 ? attempt : withRemainingWait(attempt, elapsedMs, defaultWaitMs)
   }
+}
+
+/** Each path stamps a write anew, so one that may have arrived could run twice. */
+function mayChangePath({ request, isUnanswered }: Routing): boolean {
+  const mayHaveEffect = request.route.isWrite && isUnanswered
+  return !mayHaveEffect && !request.stream?.isSpent && !request.cancellation.cancelled
 }

@@ -58,6 +58,13 @@ export class Reachability {
     return Promise.any(answers).catch(() => undefined)
   }
 
+  /** Whether one of these lost servers responds again. Requests then go straight to it. */
+  async recover(servers: readonly ServerMember[], datacenter: string): Promise<boolean> {
+    const server = await this.firstOf(servers, datacenter)
+    if (server) this.lost.delete(server.address)
+    return server !== undefined
+  }
+
   /**
    * Call when `server` receives a request. If it stops responding, its connection is closed. The returned function
    * ends this. `others` are probed too, so that a replacement is known by then. `onBetter` gets one that has a leader while

@@ -11,6 +11,7 @@ import type { RaftServer } from '../raft/index.ts'
 import type { StateReader } from '../state/index.ts'
 import type { BootstrapSnapshot } from './bootstrap-snapshot/bootstrap-snapshot.ts'
 import { DatacenterRouter } from './datacenter-router.ts'
+import { Detours } from './detours.ts'
 import { serverHandler } from './handler.ts'
 import type { Agreement } from './raft-group/agreement/agreement.ts'
 import type { LevelFloor } from './raft-group/level-floor.ts'
@@ -23,23 +24,29 @@ import type { Resources } from '../agent/telemetry/resources.ts'
 import type { AgentConfig } from '../config/config.ts'
 
 interface RouterParts {
-  readonly config: Pick<AgentConfig, 'datacenter' | 'queries'>
+  readonly config: Pick<AgentConfig, 'datacenter' | 'nodeName' | 'queries'>
+  readonly resources: Pick<Resources, 'conditions'>
   readonly tools: Pick<Tools, 'clock' | 'log'>
-  readonly network: Pick<Network, 'link' | 'credentials' | 'datacenters'>
+  readonly network: Pick<Network, 'link' | 'credentials' | 'datacenters' | 'servers'>
   readonly elsewhere: (request: ClassifiedRequest) => string | undefined
   readonly state: Pick<StateReader, 'access'>
   readonly isCaughtUp: () => boolean
 }
 
 export function openRouter(
-  { config, tools: { clock, log }, network, elsewhere, state, isCaughtUp }: RouterParts,
+  { config, resources, tools: { clock, log }, network, elsewhere, state, isCaughtUp }: RouterParts,
   shutdown: Shutdown,
 ): DatacenterRouter {
-  const { datacenter } = config
+  const { datacenter, nodeName } = config
   const { link, credentials, datacenters } = network
   const probes = new AgentLink({ log: log.child({ area: 'link' }), datacenter, credentials })
   shutdown.push(() => probes.close())
   const reachability = new Reachability({ link, probes, clock })
+  const hasOwnPath = (other: string): Promise<boolean> =>
+    reachability.recover(datacenters.clusters(other)?.[0]?.servers ?? [], other)
+  const detours = new Detours({ nodeName, servers: () => network.servers.alive(), hasOwnPath, probes, clock })
+  resources.conditions.add(() => detours.conditions())
+  shutdown.push(() => detours.stop())
   const hashOf = (text: string): string => hash('sha256', text, 'base64')
   const isLocalToken = (secret: string): boolean =>
     findToken(state.access, secret, { hashOf, nowMs: Date.now() })?.isLocal ?? false
@@ -47,6 +54,7 @@ export function openRouter(
     datacenters,
     link,
     reachability,
+    detours,
     clock,
     defaultWaitMs: config.queries.defaultWaitMs,
     elsewhere,

@@ -104,7 +104,7 @@ async function open<Api extends ServerApi>(
   const snapshot = bootstrapSnapshot(parts, { state, log })
   /** Whether this server may answer from its own state. */
   const isCaughtUp = (): boolean => raft.isCaughtUp() && !snapshot.isAwaited()
-  const router = openRouter({ config, tools, network, elsewhere, state, isCaughtUp }, shutdown)
+  const router = openRouter({ config, resources, tools, network, elsewhere, state, isCaughtUp }, shutdown)
   const gossip = Promise.withResolvers<Pools>()
   const pools = gossip.promise
   const registryParts = { ...parts, tools, group, state, stores, router, pools, isCaughtUp }

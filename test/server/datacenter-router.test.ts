@@ -11,6 +11,7 @@ import { ManualClock } from '../support/manual-clock.ts'
 import { classify } from '../support/routes.ts'
 
 const text = (body: string): ApiReply => ({ status: 200, headers: {}, body: Buffer.from(body) })
+const noDetours = { via: () => undefined, find: async () => undefined, forget: () => {} }
 
 /** How the servers of dc2 break; those that are not here answer with their name. */
 let lost: Map<string, { readonly unsent: boolean }>
@@ -93,6 +94,7 @@ beforeEach(() => {
     link,
     reachability: new Reachability({ link, probes: fakeLink(() => {}), clock }),
     clock,
+    detours: noDetours,
     defaultWaitMs: 300_000,
     elsewhere: ({ query }) => query || undefined,
     isLocalToken: (secret) => secret === 'local',
@@ -243,6 +245,7 @@ test('a server that is there may take its time', async () => {
     link,
     reachability,
     clock,
+    detours: noDetours,
     defaultWaitMs: 300_000,
     isLocalToken: () => false,
     isCaughtUp: () => true,
@@ -316,6 +319,7 @@ const routerWith = (link: AgentLink, probes: AgentLink) =>
     link,
     reachability: new Reachability({ link, probes, clock }),
     clock,
+    detours: noDetours,
     defaultWaitMs: 300_000,
     isLocalToken: () => false,
     isCaughtUp: () => true,
