@@ -117,7 +117,10 @@ export interface Confirmation {
    * follows within `agreedIntervalMs`, and a tenth of a second at most.
    */
   readonly intervalMs?: number | undefined
-  /** After a longer interval was agreed: the time since the last confirmation was sent. It reveals a delay on the way. */
+  /**
+   * By the server's monotonic clock, the time since the previous confirmation, or since the request for the first.
+   * Servers of 0.11.0 send it only after a longer interval was agreed.
+   */
   readonly quietMs?: number | undefined
 }
 

@@ -135,7 +135,7 @@ describe('resuming', () => {
     resolve()
     await host.pass(0)
     const { headers } = await host.get('/v1/health/service/web?stale')
-    expect(Number(headers['X-Consul-Lastcontact'])).toBeGreaterThanOrEqual(8_000)
+    expect(Number(headers['X-Consul-Lastcontact'])).toBeGreaterThanOrEqual(7_000)
   })
 
   test('a stream stays open, unless the server follows an entry that has left the cache', async () => {

@@ -6,6 +6,7 @@ import { Cancellation } from '../../../src/base/cancellation.ts'
 import { failure } from '../../../src/base/failure.ts'
 import { silentLogger as log } from '../../../src/base/logger.ts'
 import { silentMetrics } from '../../../src/base/metrics.ts'
+import { pause } from '../../../src/base/pause.ts'
 import { seededRandom } from '../../../src/base/random.ts'
 import { agentLayers } from '../../../src/boot/layers.ts'
 import { Cache } from '../../../src/features/cache/client/cache.ts'
@@ -113,6 +114,10 @@ export class TestHost {
   isFrozen = false
   /** What streams receive stays in a buffer until this resolves. */
   buffered: Promise<void> | undefined
+  /** How long a request for a stream takes to reach the server. */
+  requestDelayMs = 0
+  /** Stands between the server's end of each new stream and the agent. */
+  link = (stream: AsyncIterable<Buffer>): AsyncIterable<Buffer> => stream
   /** The smallest age that the settings allow. */
   configuredAgeMs = Infinity
   readonly #reads: CachedReads
@@ -220,8 +225,10 @@ export class TestHost {
     const connection = this.#connection
     const cancellation = new Cancellation()
     for (const each of [connection, request.cancellation]) each.onCancel(() => cancellation.cancel())
-    const reply = await this.server.api({ ...request, cancellation })
-    return reply.stream ? { ...reply, stream: this.#relay(reply.stream, connection) } : reply
+    const { server } = this
+    if (this.requestDelayMs > 0) await pause(this.clock, this.requestDelayMs, cancellation)
+    const reply = await server.api({ ...request, cancellation })
+    return reply.stream ? { ...reply, stream: this.#relay(this.link(reply.stream), connection) } : reply
   }
 
   async *#relay(stream: AsyncIterable<Buffer>, connection: Cancellation): AsyncGenerator<Buffer> {

@@ -31,8 +31,10 @@ const startMs = 1_000
 const joinMs = 1_900
 /** A stream that is silent for this long counts as lost. */
 const silentMsMax = 10_000
-/** What is read this soon after a silence may have waited in a buffer, for example while this process was paused. */
-const backlogMs = 250
+/** A confirmation that seems to have taken longer than this to arrive is late. */
+const lateMs = 250
+/** How long all confirmations must be late before the stream is opened again. On a slow link, that does not help. */
+const lateSpellMs = exponentialBackoff({ min: 10_000, max: 600_000, jitter: 0.5 })
 /** The retry delay doubles from the minimum to the maximum, with jitter so that hosts do not all reconnect together. */
 const retryDelayMs = exponentialBackoff({ min: 100, max: 5_000, jitter: 0.8 })
 /** After this time and up to half as long again, a stream that still carries removed entries is opened without them. */
@@ -73,8 +75,10 @@ interface Attempt {
   /** The server follows an entry that has left the stream. */
   hasRemoved?: true
   receivedAtMs: number
-  /** The last silence that outlasted the interval of confirmations, or the pause that the server reported in `quietMs`. */
-  silence?: { readonly fromMs: number; readonly untilMs: number }
+  /** By this agent's clock, the earliest time at which the server can have made the last confirmation. */
+  sentAtMs: number
+  /** Set while confirmations are late. */
+  lateUntilMs?: number | undefined
   head: Head
   /** Undefined until the first confirmation. */
   contact: Contact | undefined
@@ -94,6 +98,8 @@ export class Stream {
   #cancelRetry: Stop | undefined
   #failures = 0
   #leaderAttempts = 0
+  /** The streams in a row whose confirmations were late. */
+  #lateStreams = 0
   /** Undefined until an entry from disk has had a reader, or a server has responded. */
   #joinUntilMs: number | undefined
 
@@ -193,6 +199,7 @@ export class Stream {
       renewAtMs: nowMs + renewMs * (1 + random.next() / 2),
       offerMs,
       receivedAtMs: nowMs,
+      sentAtMs: nowMs,
       head: { epoch: '' },
       contact: undefined,
     })
@@ -209,11 +216,7 @@ export class Stream {
     if (!reply.stream) throw new Error(reply.body.toString())
     const lines = new LineReader<Message>()
     for await (const chunk of reply.stream) {
-      const fromMs = attempt.receivedAtMs
-      const untilMs = this.#parts.clock.nowMs()
-      const intervalMs = attempt.contact?.intervalMs ?? confirmMs
-      if (untilMs - fromMs > intervalMs + confirmMs) attempt.silence = { fromMs, untilMs }
-      attempt.receivedAtMs = untilMs
+      attempt.receivedAtMs = this.#parts.clock.nowMs()
       for (const message of lines.read(chunk)) if (this.#attempt === attempt) this.#receive(attempt, message)
     }
     if (this.#attempt !== attempt) return
@@ -248,12 +251,7 @@ export class Stream {
     attempt.wantedMs = confirmation.intervalMs
     const intervalMs = agreedIntervalMs(attempt.wantedMs, attempt.offerMs)
     const heardAtMs = this.#parts.clock.nowMs()
-    // Under a long interval, a change that was delayed for seconds still arrives before a confirmation is overdue.
-    const fromMs = attempt.contact?.heardAtMs ?? heardAtMs
-    if (heardAtMs - fromMs - (confirmation.quietMs ?? Infinity) > 2 * confirmMs)
-      attempt.silence = { fromMs, untilMs: heardAtMs }
-    const { silence } = attempt
-    const sentAtMs = silence && heardAtMs - silence.untilMs < backlogMs ? silence.fromMs : heardAtMs
+    const sentAtMs = this.#date(attempt, confirmation, heardAtMs)
     const latest = { heardAtMs, currentAtMs: sentAtMs - lastContactMs, knownLeader, position, intervalMs }
     if (attempt.contact) {
       const currentAtMs = Math.max(latest.currentAtMs, attempt.contact.currentAtMs)
@@ -280,6 +278,28 @@ export class Stream {
     }
     for (const entry of entries) entry.wake()
     if (this.#isIncomplete) this.reopen()
+  }
+
+  /**
+   * A confirmation may have waited in a queue, so its arrival does not tell its age. But the server got the request
+   * after the agent made it, and each confirmation says how much later it was made than the one before.
+   */
+  #date(attempt: Attempt, { quietMs }: Confirmation, heardAtMs: number): number {
+    // A server of 0.11.0 may leave it out, but keeps its interval.
+    const elapsedMs = quietMs ?? (attempt.contact?.intervalMs ?? confirmMs) + lateMs
+    attempt.sentAtMs = Math.min(heardAtMs, attempt.sentAtMs + elapsedMs)
+    if (heardAtMs - attempt.sentAtMs > lateMs) this.#noteLate(attempt, heardAtMs)
+    else {
+      attempt.lateUntilMs = undefined
+      this.#lateStreams = 0
+    }
+    return attempt.sentAtMs
+  }
+
+  /** A request that was slow to arrive, or clocks that drift apart, make all ages too high until the next request. */
+  #noteLate(attempt: Attempt, nowMs: number): void {
+    attempt.lateUntilMs ??= nowMs + lateSpellMs(++this.#lateStreams, this.#parts.random)
+    if (nowMs > attempt.lateUntilMs) this.reopen()
   }
 
   #fail(reason: string): void {

@@ -4,6 +4,7 @@ import type { Rights } from '../../../api/rights.ts'
 import { RegistryError } from '../../../base/failure.ts'
 import type { Meter } from '../../../base/metrics.ts'
 import type { Stop } from '../../../base/stop.ts'
+import type { Registry } from '../../../ports/registry.ts'
 import type { SendNow } from '../../../ports/request.ts'
 import {
   agreedIntervalMs,
@@ -42,12 +43,26 @@ interface Opening {
   /** Identifies the host. Undefined if the request has not come over a link. */
   readonly connection: object | undefined
   readonly offerMs: number | undefined
+  /** When the request arrived. */
+  readonly askedAtMs: number
 }
 
 interface Followed {
   readonly subscription: Subscription
   /** What the host has, or will have when it has read what was sent. */
   version: string
+}
+
+/** What a confirmation vouches for. */
+interface Moment {
+  readonly position: number
+  readonly contact: ReturnType<Registry['contact']>
+  readonly datedMs: number
+}
+
+interface Prepared extends Pick<Moment, 'datedMs'> {
+  readonly line: Buffer
+  readonly promisedMs: number
 }
 
 export class HostStream {
@@ -67,6 +82,8 @@ export class HostStream {
   #lines: Buffer[]
   #sentAtMs: number
   #checkedAtMs: number
+  /** The time of the last confirmation. A whole number, so that rounding errors do not add up at the host. */
+  #datedMs: number
   /** The host expects the next confirmation within this time after the last. */
   #promisedMs = confirmMs
   #isEnded = false
@@ -74,7 +91,8 @@ export class HostStream {
   /** Set while the stream waits for something to send. */
   #resume: (() => void) | undefined
 
-  constructor(parts: StreamParts, { rights, epoch, connection, offerMs = confirmMs }: Opening) {
+  constructor(parts: StreamParts, { rights, epoch, connection, offerMs = confirmMs, askedAtMs }: Opening) {
+    this.#datedMs = Math.ceil(askedAtMs)
     this.#parts = parts
     this.offerMs = offerMs
     this.#rights = rights
@@ -163,17 +181,17 @@ export class HostStream {
 
   /** A lone confirmation leaves the reader waiting, which saves the promises of all layers between here and the link. */
   #confirmOnShortPath(): boolean {
-    const { feeds, sentBytes } = this.#parts
     const isLone = this.#resume !== undefined && !this.#isEnded && this.#changed.size === 0
     if (!isLone || !this.sendNow || !this.#hasSameRightsNow()) return false
-    const { line, promisedMs } = this.#confirmation(feeds.position)
-    if (!this.sendNow(line)) return false
-    sentBytes.add(line.length)
-    this.#noteSent(promisedMs)
+    const confirmation = this.#confirmation(this.#moment())
+    if (!this.sendNow(confirmation.line)) return false
+    this.#parts.sentBytes.add(confirmation.line.length)
+    this.#noteSent(confirmation)
     return true
   }
 
-  #noteSent(promisedMs: number): void {
+  #noteSent({ promisedMs, datedMs }: Prepared): void {
+    this.#datedMs = datedMs
     this.#promisedMs = promisedMs
     this.#sentAtMs = this.#parts.context.clock.nowMs()
   }
@@ -229,23 +247,23 @@ export class HostStream {
     }
   }
 
-  #confirmation(
-    position: number,
-    contact = this.#parts.context.registry.contact(),
-  ): { readonly line: Buffer; readonly promisedMs: number } {
+  #moment(): Moment {
+    const { context, feeds } = this.#parts
+    const datedMs = Math.max(this.#datedMs, Math.floor(context.clock.nowMs()))
+    return { position: feeds.position, contact: context.registry.contact(), datedMs }
+  }
+
+  #confirmation({ position, contact, datedMs }: Moment): Prepared {
     const { context, hosts } = this.#parts
     const { wantedMs } = hosts
-    const quietMs =
-      this.#promisedMs > confirmMs ? Math.round(context.clock.nowMs() - this.#sentAtMs) : undefined
+    const quietMs = datedMs - this.#datedMs
     const intervalMs = wantedMs > confirmMs ? wantedMs : undefined
     const confirm = { applied: context.registry.state.applied, position, ...contact, intervalMs, quietMs }
-    return { line: encodeMessage({ confirm }), promisedMs: agreedIntervalMs(wantedMs, this.offerMs) }
+    return { line: encodeMessage({ confirm }), promisedMs: agreedIntervalMs(wantedMs, this.offerMs), datedMs }
   }
 
   async #nextBatch(): Promise<readonly Buffer[]> {
-    const { context, feeds } = this.#parts
-    const { position } = feeds
-    const contact = context.registry.contact()
+    const moment = this.#moment()
     const lines = this.#lines
     const changed = [...this.#changed]
     this.#lines = []
@@ -257,9 +275,9 @@ export class HostStream {
       followed.version = update.version
       lines.push(...update.lines)
     }
-    const { line, promisedMs } = this.#confirmation(position, contact)
-    this.#noteSent(promisedMs)
-    lines.push(line)
+    const confirmation = this.#confirmation(moment)
+    this.#noteSent(confirmation)
+    lines.push(confirmation.line)
     return lines
   }
 

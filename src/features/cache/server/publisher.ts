@@ -41,6 +41,7 @@ export class Publisher {
     if (request.caller) throw failure('api.not-found', { reason: 'only agents can use this endpoint' })
     refuseForeign(request, context.registry.datacenter)
     const asked = parseStreamRequest(request.body)
+    const askedAtMs = context.clock.nowMs()
     await catchUpWith(asked, context)
     await rights.renew()
     if (this.#streams.size >= streamsMax) {
@@ -52,6 +53,7 @@ export class Publisher {
       epoch,
       connection: request.peer,
       offerMs: asked.offerMs,
+      askedAtMs,
     })
     const close = (): void => {
       this.#streams.delete(stream)
