@@ -1,8 +1,9 @@
 /** Chooses the addresses of an agent from its settings and the addresses of the host. */
 import { BlockList, isIP, isIPv4 } from 'node:net'
 import { isLoopback } from '../base/dial/loopback.ts'
+import type { Expansion } from './address-template.ts'
 import { allAddressesOf, isOnContainerBridge, type Host, type HostAddress } from './host.ts'
-import { fillIn, type AddressUse, type Filled } from './idle-interfaces.ts'
+import { fillIn, type AddressUse } from './idle-interfaces.ts'
 import type { Resolver } from './resolver.ts'
 
 const linkLocal = new BlockList()
@@ -40,7 +41,7 @@ interface Problem {
   readonly problem: string
 }
 
-type FromTemplate = Omit<Filled, 'text'>
+type FromTemplate = Omit<Expansion, 'text'>
 
 /** Reads an address or a template; see `address-template.ts`. */
 export function readAddress(text: string, host: Host): (FromTemplate & { readonly ip: string }) | Problem {
@@ -85,15 +86,15 @@ export function warnOfEmptyParts({ emptyParts }: FromTemplate, { warnings }: Res
   }
 }
 
-/** Warns, and records the reading: the address may appear later, as docker0 does when Docker's daemon starts. */
+/** Warns of empty parts, and records the reading: an address may appear later, as docker0 does when Docker's daemon starts. */
 export function noteListenerGaps(
   found: FromTemplate & { readonly template: string; readonly ips: readonly string[] },
   resolver: Resolver,
   key: string,
 ): void {
-  const { template, ips, hadGaps } = found
+  const { template, ips } = found
   warnOfEmptyParts(found, resolver, key)
-  if (hadGaps) resolver.hostReadings.push({ kind: 'partial', key, template, ips })
+  if (template.includes('{{')) resolver.hostReadings.push({ kind: 'listeners', key, template, ips })
 }
 
 /** Reads any number of addresses, templates and `unix://PATH`, separated by spaces. */
@@ -122,7 +123,7 @@ export function readWords(
   use?: AddressUse,
 ): (FromTemplate & { readonly words: readonly string[] }) | Problem {
   try {
-    const filled = text.includes('{{') ? fillIn(text, host, use) : { text, emptyParts: [], hadGaps: false }
+    const filled = text.includes('{{') ? fillIn(text, host, use) : { text, emptyParts: [] }
     return { ...filled, words: filled.text.match(/\S+/g) ?? [] }
   } catch (error) {
     return { problem: `${text}: ${(error as Error).message}` }
@@ -169,8 +170,12 @@ export function lacksNetwork(bindHost: string, host: Host): boolean {
   )
 }
 
+/** Behind a load balancer with direct routing, every host has the balancer's address on its loopback interface. */
 function candidates(host: Host, ofFamily: (ip: string) => boolean): HostAddress[] {
-  return host.addresses.filter(({ ip }) => ofFamily(ip) && !isLoopback(ip) && !isIn(linkLocal, ip))
+  return host.addresses.filter(
+    ({ ip, flags }) =>
+      ofFamily(ip) && !flags?.includes('loopback') && !isLoopback(ip) && !isIn(linkLocal, ip),
+  )
 }
 
 export const isPrivate = ({ ip }: Pick<HostAddress, 'ip'>): boolean => isIn(inside, ip)

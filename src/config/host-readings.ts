@@ -12,9 +12,9 @@ export type HostReading =
   | { readonly kind: 'stand-in'; readonly bindHost: string; readonly ip: string }
   /** A template has selected one address, on a host without a default route. */
   | { readonly kind: 'routeless'; readonly key: string; readonly template: string; readonly ip: string }
-  /** A template has selected these listeners, and a part of it nothing that has a carrier. */
+  /** A template has selected these listeners. */
   | {
-      readonly kind: 'partial'
+      readonly kind: 'listeners'
       readonly key: string
       readonly template: string
       readonly ips: readonly string[]
@@ -38,7 +38,7 @@ export function changeSince(reading: HostReading, host: Host): string | undefine
         ? `${reading.key} now selects ${now.ip}, but this agent still uses ${reading.ip}`
         : undefined
     }
-    case 'partial': {
+    case 'listeners': {
       const now = readAddresses(reading.template, host)
       const added = 'ips' in now ? now.ips.filter((ip) => !reading.ips.includes(ip)) : []
       return added.length === 0

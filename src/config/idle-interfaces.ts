@@ -1,33 +1,29 @@
 /**
  * Lets address templates see interfaces without a carrier. After a reboot, docker0 has none until the first container
- * starts, and an agent that omitted it would never serve those containers. Only the parts of a template that select
- * nothing see these interfaces, so an unplugged one never displaces an address that works. Pure.
+ * starts, and an agent that omitted it would never serve those containers. These interfaces only fill the parts of a
+ * template that select nothing, and extend lists, so an unplugged one never displaces an address that works. Pure.
  */
 import { expand, type Expansion } from './address-template.ts'
-import { isOnContainerBridge, type Host, type HostAddress } from './host.ts'
+import { allAddressesOf, isOnContainerBridge, type Host, type HostAddress } from './host.ts'
 
 /** `own`: the one address that an agent or a gateway binds or advertises. `list`: any number of addresses. */
 export type AddressUse = 'own' | 'list'
 
-export interface Filled extends Expansion {
-  /** Some part has selected nothing among the interfaces with a carrier. */
-  readonly hadGaps: boolean
-}
-
 /** Throws an error with an explanation if the template is invalid. */
-export function fillIn(template: string, host: Host, use: AddressUse = 'list'): Filled {
+export function fillIn(template: string, host: Host, use: AddressUse = 'list'): Expansion {
   let best = attempt(template, host, host.addresses)
-  const hadGaps = !isComplete(best, use)
-  const candidates = hadGaps ? idleCandidates(template, host, use) : []
+  const candidates = isComplete(best, use) ? [] : idleCandidates(template, host, use)
   const widen = (addresses: readonly HostAddress[]): void => {
     const wider = attempt(template, host, addresses)
-    if (!(wider instanceof Error)) best = best instanceof Error ? wider : fillGaps(best, wider)
+    if (!(wider instanceof Error)) best = best instanceof Error ? wider : merge(best, wider, fillsGap)
   }
   for (const idle of candidates) widen([...host.addresses, ...idle])
   for (const idle of [[], ...candidates])
     if (!isComplete(best, use)) widen([...host.addresses, ...idle].map(withoutLabel))
   if (best instanceof Error) throw best
-  return { text: textOf(best), emptyParts: best.flatMap(({ emptyParts }) => emptyParts), hadGaps }
+  const all = use === 'list' ? attempt(template, host, allAddressesOf(host)) : best
+  if (!(all instanceof Error)) best = merge(best, all, extendsList)
+  return { text: textOf(best), emptyParts: best.flatMap(({ emptyParts }) => emptyParts) }
 }
 
 /** Node.js lists an address with the label `eth0:1` under that name. In Go, it belongs to `eth0`. */
@@ -86,10 +82,23 @@ function otherPrivateIp({ ip }: HostAddress): string {
   return ip.startsWith('10.') ? '192.168.255.1' : '10.255.255.1'
 }
 
+type IsBetter = (other: Expansion, part: Expansion) => boolean
+
+const fillsGap: IsBetter = (other, part) => other.emptyParts.length < part.emptyParts.length
+
+/** The gaps that are left are those that no idle interface may fill. */
+const extendsList: IsBetter = (other, part) =>
+  other.emptyParts.length === part.emptyParts.length &&
+  addressesOf([other]).length > addressesOf([part]).length
+
 /** No address is lost by this, for example by being joined to a second one in `{{ … }}{{ … }}`. */
-function fillGaps(parts: readonly Expansion[], wider: readonly Expansion[]): readonly Expansion[] {
+function merge(
+  parts: readonly Expansion[],
+  wider: readonly Expansion[],
+  isBetter: IsBetter,
+): readonly Expansion[] {
   return wider.reduce((best, other, at) => {
-    if (other.emptyParts.length >= (best[at] as Expansion).emptyParts.length) return best
+    if (!isBetter(other, best[at] as Expansion)) return best
     const filled = best.with(at, other)
     const addresses = new Set(addressesOf(filled))
     return addressesOf(best).every((address) => addresses.has(address)) ? filled : best

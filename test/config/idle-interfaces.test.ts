@@ -6,6 +6,7 @@ import { schema } from '../../src/features/features.ts'
 
 const interfaces = {
   lo: { on: 'lo', ip: '127.0.0.1', bits: 8 },
+  balancer: { on: 'lo', ip: '10.5.0.100', bits: 32, flags: ['up', 'loopback'] },
   eth0: { on: 'eth0', ip: '10.0.0.4', bits: 24 },
   'eth0:1': { on: 'eth0:1', ip: '10.7.0.9', bits: 16 },
   eth1: { on: 'eth1', ip: '10.9.0.4', bits: 8 },
@@ -33,6 +34,8 @@ const docker = '{{ GetInterfaceIP "docker0" }}'
 const ofEth0 = 'GetAllInterfaces | include "name" "^eth0$"'
 const labelled = `{{ ${ofEth0} | include "network" "10.7.0.0/16" | attr "address" }}`
 const byNetwork = '{{ GetAllInterfaces | include "network" "172.16.0.0/12" | attr "address" }}'
+const joined = '{{ GetPrivateInterfaces | include "type" "IPv4" | join "address" " " }}'
+const bridges = '{{ GetAllInterfaces | include "name" "docker|br-" | join "address" " " }}'
 
 describe('client_addr', () => {
   test.each([
@@ -61,8 +64,19 @@ describe('client_addr', () => {
     ['eth0:1', '::1 {{ GetInterfaceIP "eth0" }}', '::1 10.7.0.9'],
     ['eth0 eth0:1', '{{ GetInterfaceIP "eth0:1" }}', '10.7.0.9'],
     ['eth0 eth0:1', `{{ ${ofEth0} | join "address" " " }}`, '10.0.0.4'],
-    // A part that selects something stays as it is, also beside one that does not.
-    ['eth0 (docker0)', '{{ GetPrivateIPs }}', '10.0.0.4'],
+    // A list is the same with and without containers.
+    ['eth0 docker0', '{{ GetPrivateIPs }}', '172.17.0.1 10.0.0.4'],
+    ['eth0 (docker0)', '{{ GetPrivateIPs }}', '172.17.0.1 10.0.0.4'],
+    ['eth0 docker0 (compose)', `127.0.0.1 ${joined}`, '127.0.0.1 172.17.0.1 172.18.0.1 10.0.0.4'],
+    ['(eth0) (docker0)', joined, '172.17.0.1 10.0.0.4'],
+    [
+      'eth0 (docker0)',
+      '{{ range GetPrivateInterfaces }}{{ attr "address" . }} {{ end }}',
+      '172.17.0.1 10.0.0.4',
+    ],
+    ['eth0 (eth1) (docker0)', `{{ GetPrivateIP }} ${bridges}`, '10.0.0.4 172.17.0.1'],
+    // An idle interface displaces nothing, also beside a part that selects nothing else.
+    ['eth0 (eth1)', '{{ GetPrivateIP }}', '10.0.0.4'],
     ['eth0 (eth1) (docker0)', `{{ GetPrivateIP }} ${docker}`, '10.0.0.4 172.17.0.1'],
     ['eth0 (eth1)', '{{ with GetInterfaceIP "eth1" }}{{ . }}{{ else }}::1{{ end }}', '::1'],
     [
@@ -157,6 +171,17 @@ test('an empty block is named by its head', () => {
 
 test('an unplugged interface does not make the automatic choice ambiguous', () => {
   expect(load('eth0 (eth1)', {}).config?.advertiseHost).toBe('10.0.0.4')
+})
+
+test("a load balancer's address on lo is not the host's own", () => {
+  expect(load('balancer eth0', {}).config?.advertiseHost).toBe('10.0.0.4')
+  expect(load('balancer public', {}).problems).toEqual([
+    expect.stringMatching(
+      /^No private IPv4 address found.* -bind=8\.8\.4\.4\. This host has 8\.8\.4\.4 \(ens3\)$/,
+    ),
+  ])
+  expect(load('balancer', {}).config?.advertiseHost).toBe('127.0.0.1')
+  expect(load('balancer eth0', { bind_addr: '10.5.0.100' }).config?.advertiseHost).toBe('10.5.0.100')
 })
 
 test('tentative and link-local IPv6 addresses are unusable', () => {

@@ -64,8 +64,10 @@ export function defaultRoute(table: string): string | undefined {
   return /^(\S+)\s+00000000(?:\s+\S+){5}\s+00000000\s/m.exec(table)?.[1]
 }
 
-function flagsOf(name: string): string[] {
-  const bits = Number(readSystem(`/sys/class/net/${name}/flags`) || flagBits.up)
+/** A label such as `lo:1` has the flags of its interface. Only Linux has the file. */
+function flagsOf(label: string, address?: { readonly internal: boolean }): string[] {
+  const assumed = flagBits.up | (address?.internal ? flagBits.loopback : 0)
+  const bits = Number(readSystem(`/sys/class/net/${label.split(':')[0]}/flags`) || assumed)
   return Object.entries(flagBits).flatMap(([flag, bit]) => ((bits & bit) === 0 ? [] : [flag]))
 }
 
