@@ -982,7 +982,7 @@ export interface Endpoints {
       keys?: true
       /** With `keys`: cuts each name after the next such text, to list one folder. */
       separator?: string
-      /** Returns the key's versions, newest first. */
+      /** Returns the key's versions, newest first. Needs `key:write`. */
       history?: true
       dc?: string
       index?: number
@@ -1036,6 +1036,22 @@ export interface Endpoints {
     }
     body: undefined
     /** `false` if `cas` did not match. A missing key is no error. */
+    response: boolean
+  }
+  /** Delete keys and erase their versions */
+  'DELETE /v1/kv-purge/{key}': {
+    path: {
+      /** The key, or a prefix with `recurse`. It may contain slashes, plain or as `%2F`. */
+      key: string
+    }
+    query: {
+      /** Purges all keys with this prefix. */
+      recurse?: true
+      dc?: string
+      ns?: string
+    }
+    body: undefined
+    /** Always `true`. A missing key is no error. */
     response: boolean
   }
   /** Run a transaction */
@@ -4957,7 +4973,6 @@ export interface KeyVersion {
   Deleted: boolean
   /** When the current lock was acquired. */
   LockedAt?: string
-  /** Needs `key:write` or `acl:read`. */
   Author?: Author
 }
 

@@ -89,8 +89,12 @@ export class StateQueries {
 
   kvVersions(key: string): Query<readonly KeyVersion[]> {
     const { topics, run } = this.kv(key)
+    const erasures = (): number => this.tables.kv.versions.erasures
     return {
-      key: `kv-versions:${key}`,
+      // A blocking query may outlast a purge.
+      get key() {
+        return `kv-versions:${erasures()}:${key}`
+      },
       topics,
       run: () => {
         const current = run()
@@ -102,7 +106,7 @@ export class StateQueries {
 
   kvEdits(): Query<Iterable<KeyEdit>> {
     return {
-      key: 'kv-edits',
+      key: `kv-edits:${this.tables.kv.versions.erasures}`,
       topics: [],
       busyTopics: [topics.keysTopic],
       run: () => ({

@@ -50,11 +50,14 @@ test('puts, locks, transactions and deletes name their token, also after it was 
 })
 
 test('authors are shown to tokens that may write the key or read tokens, and to no other reader', async () => {
-  const { world, token, authors, writer } = await worldWithTokens()
+  const { world, token, writer } = await worldWithTokens()
   const reads = 'key_prefix "" { policy = "read" }'
   const [reader, auditor] = [await token('', reads), await token('', `${reads} acl = "read"`)]
-  // Long enough for the server to keep the encoded answer.
-  await world.ask('PUT /v1/kv/a', 'x'.repeat(900), writer.secret)
+  const authors = async (secret: string) =>
+    ((await world.ask('GET /v1/kv-changes/', '', secret)).json as { Author?: object }[]).map(
+      ({ Author }) => Author,
+    )
+  await world.ask('PUT /v1/kv/a', 'x', writer.secret)
   expect(await authors(writer.secret)).toEqual([writer.author])
   expect(await authors(reader.secret)).toEqual([undefined])
   expect(await authors(auditor.secret)).toEqual([writer.author])

@@ -113,3 +113,27 @@ test('a version is not restored over a value that was written in the meantime', 
   ])
   expect((await kv('get', 'a')).stdout).toBe('3\n')
 })
+
+test('-purge erases the versions of a key that is gone, and says when a name had none', async () => {
+  await kv('put', 'db/password', 'hunter2')
+  await kv('delete', 'db/password')
+  expect((await kv('delete', '-purge', 'db/pasword')).stdout).toContain(
+    'no versions were kept under that name',
+  )
+  expect(await versions('db/password')).toHaveLength(2)
+  expect(await kv('delete', '-purge', 'db/password')).toMatchObject({
+    code: 0,
+    stdout: 'Success! Purged key: db/password\n',
+  })
+  expect((await kv('history', 'db/password')).stderr).toContain('Nothing is known about the key')
+})
+
+test('-purge fails, and deletes nothing, where the route is unknown', async () => {
+  await kv('put', 'db/password', 'hunter2')
+  interrupt = (request) => void Object.assign(request, { path: '/v1/unknown' })
+  expect(await kv('delete', '-purge', '-recurse', 'db/')).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('Nothing was purged'),
+  })
+  expect(await versions('db/password')).toHaveLength(1)
+})

@@ -95,3 +95,10 @@ test('a secret in place of an ID reaches no log, at any endpoint for tokens', as
       .filter((line) => line.includes(secret) || line.includes(management)),
   ).toEqual([])
 })
+
+test('a purge is recorded with its prefix', async () => {
+  expect((await ask(client, 'DELETE', '/v1/kv-purge/leaked/', '&recurse')).status).toBe(200)
+  expect(await flushed(client, 'client')).toMatch(
+    /"DELETE","endpoint":"\/v1\/kv-purge\/leaked\/\?[^"]*recurse/,
+  )
+})

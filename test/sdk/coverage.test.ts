@@ -169,6 +169,7 @@ const calls: { [Name in keyof Groups]: Calls<Groups[Name]> } = {
     set: ['a', 'b'],
     delete: ['a'],
     deleteAll: ['a/'],
+    purge: ['a'],
   },
   namespace: { list: [], get: ['a'], create: [{ Name: 'a' }], update: [{ Name: 'a' }], delete: ['a'] },
   operator: {

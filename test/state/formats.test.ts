@@ -22,6 +22,7 @@ const commands: Readonly<Record<Command['type'], number>> = {
   'raise-format-level': 8,
   'register-as-sent': 9,
   'limit-key-versions': 10,
+  'kv-purge': 13,
   'create-session': 20,
   'end-sessions': 21,
   'end-lock-delays': 22,

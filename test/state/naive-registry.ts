@@ -75,6 +75,8 @@ export class NaiveRegistry {
         this.keys = this.keys.filter(({ key }) => !(recurse ? key.startsWith(name) : key === name))
         return 'done'
       }
+      case 'kv-purge':
+        return this.#apply(index, { ...command, type: 'kv-delete', cas: undefined })
       case 'register':
       case 'register-as-sent':
         return this.#register(command, index)

@@ -15,9 +15,11 @@ import { bytesOf, contentsOf, type KeyRecord } from './value.tsx'
 
 type Version = WithExactFlags<KeyVersion>
 
-/** Newest first, beginning with the current value or the deletion of the key. */
+/** Newest first, beginning with the current value or the deletion of the key. Empty without `key:write`. */
 export function useVersions(key: string): readonly Version[] {
-  const { value = [] } = useLive(request('GET /v1/kv/{key}', { path: { key }, query: { history: true } }))
+  const { value = [] } = useLive(request('GET /v1/kv/{key}', { path: { key }, query: { history: true } }), {
+    isQuiet: true,
+  })
   return value
 }
 

@@ -44,7 +44,7 @@ const version = model('KeyVersion', 'A [version](../http-api.md#key-versions) of
   Time: orNull(time('When it was written, if that is known.')),
   Deleted: flag('The write deleted the key.'),
   'LockedAt?': time('When the current lock was acquired.'),
-  'Author?': about(author, 'Needs `key:write` or `acl:read`.'),
+  'Author?': author,
 })
 
 const content = model('KeyContent', 'What a key contained.', {
@@ -106,7 +106,7 @@ export const keys: Topic = {
           recurse: present('Returns all keys with this prefix.'),
           keys: present('Returns only the names with this prefix.'),
           separator: 'With `keys`: cuts each name after the next such text, to list one folder.',
-          history: present("Returns the key's versions, newest first."),
+          history: present("Returns the key's versions, newest first. Needs `key:write`."),
         }),
       },
       replies: {
@@ -123,7 +123,7 @@ export const keys: Topic = {
     }),
     operation('listKeyChangeSets', 'GET /v1/kv-changes/{key}', 'List the changes below a prefix', {
       needs:
-        '`key:read` on everything below the prefix (with `change`, on the keys that it wrote there), and `key:list` with `acl.enable_key_list_policy`',
+        '`key:read` on everything below the prefix (with `change`, `key:write` on the keys that it wrote there), and `key:list` with `acl.enable_key_list_policy`',
       read: 'modes',
       parameters: {
         key: 'The prefix. It may be empty, or contain slashes.',
@@ -143,6 +143,13 @@ export const keys: Topic = {
         'cas?': integer('Deletes only if the key has this `ModifyIndex`.'),
       },
       returns: flag('`false` if `cas` did not match. A missing key is no error.'),
+    }),
+    operation('purgeKey', 'DELETE /v1/kv-purge/{key}', 'Delete keys and erase their versions', {
+      details:
+        'Erases the [versions](../http-api.md#key-versions) even if the keys no longer exist. This cannot be undone.',
+      needs: '`key:write`, with `recurse` on everything below the prefix',
+      parameters: { ...ofKey, 'recurse?': present('Purges all keys with this prefix.') },
+      returns: flag('Always `true`. A missing key is no error.'),
     }),
   ],
 }

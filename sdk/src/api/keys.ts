@@ -45,7 +45,7 @@ export class Keys extends Endpoints {
     })
   }
 
-  /** The latest versions of a key, newest first, even if it was deleted. Only in Proconsul. */
+  /** The latest versions of a key, newest first, even if it was deleted. Needs `key:write`. Only in Proconsul. */
   history(key: string, options: ReadOptions = {}): Read<readonly KeyVersion[]> {
     requireKey(key)
     const query = { history: true, ...options.query }
@@ -111,6 +111,16 @@ export class Keys extends Endpoints {
   deleteAll(prefix: string, options?: RequestOptions): Promise<boolean> {
     requireKey(prefix)
     return this.write('DELETE', keyPath(prefix), { options, query: { recurse: true } })
+  }
+
+  /** Deletes a key, or with `recurse` a prefix, and erases its versions even if it is gone. Only in Proconsul. */
+  purge(
+    key: string,
+    { recurse, ...options }: RequestOptions & { readonly recurse?: boolean } = {},
+  ): Promise<boolean> {
+    requireKey(key)
+    const place = keyPath(key).replace('/v1/kv/', '/v1/kv-purge/')
+    return this.write('DELETE', place, { options, query: { recurse: recurse || undefined } })
   }
 }
 

@@ -24,6 +24,7 @@ const metersByWrite: Partial<Record<Command['type'], MeterName>> = {
   'kv-set': 'kvs.apply',
   'kv-set-expiring': 'kvs.apply',
   'kv-delete': 'kvs.apply',
+  'kv-purge': 'kvs.apply',
   'kv-lock': 'kvs.apply',
   'kv-unlock': 'kvs.apply',
   transaction: 'txn.apply',

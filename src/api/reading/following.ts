@@ -18,6 +18,8 @@ export interface Subject<Change extends { readonly index: number }> {
   readonly changes: Followed<Change>
   /** Permission that callers need for the stream; undefined: none. */
   readonly permission?: Permission | undefined
+  /** Its events contain values that have since been replaced or deleted. */
+  readonly hasEarlierValues?: boolean
   /** Throws while the items are unknown, which refuses or ends the stream. */
   requireKnown?(): void
   /** An event for each existing item; undefined for those that the caller may not see. */
@@ -49,7 +51,7 @@ export async function follow<Change extends { readonly index: number }>(
   await rights.renew()
   requirePermission(subject, rights)
   subject.requireKnown?.()
-  const known = haveRightsChangedSince(last, context, call) ? undefined : last
+  const known = last !== undefined && mayResumeAt(last, subject, context, call) ? last : undefined
   const { cancellation } = call.request
   const follower = new Follower(context, subject, { mode, cancellation, rights })
   return { ...emptyReply, headers: eventStreamHeaders, stream: follower.read(known) }
@@ -65,19 +67,27 @@ function lastKnown({ request, query }: Call): number | undefined {
   })
 }
 
-/** If permissions have changed, the client may hold items that it may no longer see, or lack others. */
-function haveRightsChangedSince(
-  index: number | undefined,
-  { registry }: RegistryContext,
+function mayResumeAt<Change extends { readonly index: number }>(
+  index: number,
+  { changes, hasEarlierValues }: Subject<Change>,
+  context: RegistryContext,
   { request, rights }: Call,
 ): boolean {
+  if (!rights.authorizer) return true
+  // With other permissions, a client that reconnects may hold items that it may no longer see, or lack others.
   // An index in the URL comes from an answer that the client has just received.
-  if (!rights.authorizer || index === undefined || !request.headers['last-event-id']) return false
+  const isReconnect = Boolean(request.headers['last-event-id'])
+  // Otherwise any new token could ask for an old index, and get the secrets that were deleted before it existed.
+  const replaysValues = hasEarlierValues === true && changes.after(index)?.length !== 0
+  return !(isReconnect || replaysValues) || rightsChangedAt(context, request) <= index
+}
+
+function rightsChangedAt({ registry }: RegistryContext, request: Call['request']): number {
   const { access } = registry.state
   const hashOf = (text: string): string => registry.hashOf(text)
   const token = findToken(access, tokenOf(request), { hashOf, nowMs: registry.nowMs() })
   const kinds = [access.all('policies'), access.all('roles')].map((query) => query.run().index)
-  return Math.max(token?.modifyIndex ?? Infinity, ...kinds) > index
+  return Math.max(token?.modifyIndex ?? Infinity, ...kinds)
 }
 
 function requirePermission(

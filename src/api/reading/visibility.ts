@@ -1,7 +1,7 @@
 /** Decides which parts of a result callers may see. Each query names one of these, and `read` removes the rest. */
 import { compareKeys } from '../../base/order.ts'
 import type { Authorizer } from '../../ports/access.ts'
-import type { CatalogLists, KeyVersion, ListQuery, NodeWithServices } from '../../state/reader.ts'
+import type { CatalogLists, ListQuery, NodeWithServices } from '../../state/reader.ts'
 import type {
   CheckRecord,
   KvRecord,
@@ -177,18 +177,13 @@ export function visibleKeysBelow(prefix: string): RowVisibility<string> {
   return rows(seesKeysBelow(prefix), seesKey)
 }
 
+/** Trial mode would record this permission check as a write. */
+const isWriterOf = (key: string, authorizer: Authorizer): boolean =>
+  !authorizer.noteRead && authorizer.allows('key', 'write', key)
+
 /** Authors reveal information about tokens, so they are visible only to callers who may write the key or read tokens. */
-export function visibleVersionsOf(key: string): Visibility<readonly KeyVersion[]> {
-  const isOpenTo = (authorizer: Authorizer): boolean =>
-    authorizer.allowsAllBelow('acl', 'read', '') ||
-    // Trial mode would record this permission check as a write.
-    (!authorizer.noteRead && authorizer.allows('key', 'write', key))
-  return {
-    isOpenTo,
-    partFor: (versions) => versions.map((version) => ({ ...version, author: undefined })),
-    lacksRows: () => false,
-  }
-}
+export const seesAuthorOf = (key: string, authorizer: Authorizer): boolean =>
+  authorizer.allowsAllBelow('acl', 'read', '') || isWriterOf(key, authorizer)
 
 /** For keys cut after a separator: keeps those that still represent a key that the caller may see. */
 export function visibleFoldersBelow(

@@ -58,6 +58,7 @@ export const registryRoutes: readonly Route<RegistryContext>[] = [
     ...stamped(replayKeyWrite, [
       put('/v1/kv/', kv.writeKv, { permission: keyWrite, hasOwnBodyLimit: true }),
       del('/v1/kv/', kv.deleteKv, { isAllWithoutName: true }),
+      del('/v1/kv-purge/', kv.purgeKv, { isAllWithoutName: true, exposes: ['/v1/kv/*'] }),
     ]),
     ...stamped(txn.replayTransaction, [
       put('/v1/txn', txn.runTransaction, {

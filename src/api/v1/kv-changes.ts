@@ -18,7 +18,7 @@ import {
 import type { Call } from '../call.ts'
 import { readOptions, refuseForeign } from '../reading/read-options.ts'
 import { freshness, type RegistryContext } from '../reading/registry-context.ts'
-import { visibleVersionsOf } from '../reading/visibility.ts'
+import { seesAuthorOf } from '../reading/visibility.ts'
 import { encodedReply } from '../replies.ts'
 import type { Rights } from '../rights.ts'
 import { refuseBadKey } from './kv.ts'
@@ -49,6 +49,8 @@ export async function listChanges(context: RegistryContext, call: Call): Promise
   // other number is denied alike, so that it learns nothing about the changes of hidden keys.
   const isWhollyReadable = found && found.set.keys.size > 0 && found.set.keys.keys().every(isReadable)
   if (!isWhollyReadable) rights.requireAllBelow('key', 'read', prefix)
+  // One change comes with its values, which mere readers must not get once they are replaced.
+  for (const key of found?.set.keys.keys() ?? []) rights.require('key', 'write', key)
   return reply(found ? await encodeOne(found.set, found.gaps, rights) : Buffer.from('[]'))
 }
 
@@ -67,7 +69,7 @@ async function encodeOne(set: ChangeSet, gaps: readonly Gap[], rights: Rights): 
 }
 
 function headOf({ index, writtenAt, author, keys }: ChangeSet, { authorizer }: Rights): object {
-  const seesAuthor = !authorizer || keys.keys().some((key) => visibleVersionsOf(key).isOpenTo(authorizer))
+  const seesAuthor = !authorizer || keys.keys().some((key) => seesAuthorOf(key, authorizer))
   return {
     Index: index,
     Time: timeOfSeconds(writtenAt),

@@ -17,7 +17,6 @@ import {
   visibleKeysBelow,
   visibleRecordsBelow,
   visibleToAll,
-  visibleVersionsOf,
 } from '../reading/visibility.ts'
 import { expiryOf } from './kv-expiry.ts'
 
@@ -70,15 +69,15 @@ export function answerKey(
 const asRaw = (reply: ApiReply): ApiReply =>
   reply.status === 200 ? { ...reply, headers: { ...reply.headers, ...rawHeaders } } : reply
 
-/** The latest versions of a key, even if it was deleted. */
+/** The latest versions of a key, even if it was deleted. Not for mere readers: an old value may be a secret. */
 function readHistory(context: RegistryContext, call: Call): Promise<ApiReply> {
   // Writes to other keys can evict versions, so this response must not be cached.
   call.request.lease?.end()
   return read(context, call, {
     query: context.registry.state.kvVersions(call.rest),
     form: '',
-    visible: visibleVersionsOf(call.rest),
-    permission: () => ({ resource: 'key', access: 'read', name: call.rest }),
+    visible: visibleToAll,
+    permission: () => ({ resource: 'key', access: 'write', name: call.rest }),
     encode: (versions) => (versions.length > 0 ? encodeRows(versions, versionText) : undefined),
   })
 }
@@ -185,6 +184,24 @@ export function deleteKv(
     cas: cas === undefined ? undefined : Number(cas),
   }
   return write(context, request, command, rights.author)
+}
+
+/** Not a parameter of the deletion, which Consul and older servers would ignore, and then report success. */
+export function purgeKv(
+  context: RegistryContext,
+  { rest: key, query, rights, request }: Call,
+): Promise<ApiReply> {
+  refuseForeign(request, context.registry.datacenter)
+  refuseBadKey(context, key)
+  if (query.has('cas'))
+    throw failure('api.bad-request', { reason: 'a purge takes no cas; delete with cas first' })
+  const recurse = query.has('recurse')
+  if (recurse) rights.requireAllBelow('key', 'write', key)
+  else {
+    requireKey(key)
+    rights.require('key', 'write', key)
+  }
+  return write(context, request, { type: 'kv-purge', key, recurse }, rights.author)
 }
 
 export function requireKey(key: string): void {

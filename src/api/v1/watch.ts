@@ -37,6 +37,7 @@ export async function watchKeys(context: RegistryContext, call: Call): Promise<A
   }
   return follow<KeyChange>(context, call, {
     changes: state.keyChanges(key, { recurse }),
+    hasEarlierValues: true,
     permission: permissionFor(key, { recurse, isListingRestricted: rights.isListingRestricted }),
     present: (viewer) =>
       eventsOf(rowsOf(present()), (record) =>

@@ -1,5 +1,5 @@
 import { keyPath } from '../../base/rules/key-path.ts'
-import { clusterFlags } from '../agent-api.ts'
+import { clusterFlags, type AgentApi } from '../agent-api.ts'
 import { agentCommand } from '../command.ts'
 import { withoutEmptyParts } from '../keys.ts'
 import { CliError } from '../cli-error.ts'
@@ -11,9 +11,11 @@ export const kvDelete = agentCommand({
   examples: [
     ['Delete one key', 'config/port'],
     ['Delete all keys that begin with config/', '-recurse config/'],
+    ['Erase a secret that was written by mistake', '-purge config/password'],
   ],
   flags: {
     recurse: { kind: 'boolean', help: 'Delete all keys that begin with KEY, or all keys if KEY is omitted' },
+    purge: { kind: 'boolean', help: 'Also erase the earlier versions, even of keys that no longer exist' },
     cas: { kind: 'boolean', help: 'Delete only if the ModifyIndex of the key is -modify-index' },
     'modify-index': { kind: 'number', value: 'INDEX', help: 'Expected ModifyIndex' },
     ...clusterFlags,
@@ -24,11 +26,13 @@ export const kvDelete = agentCommand({
     const key = (args[0] ?? '').replace(/^\//, '')
     if (key === '' && !flags.recurse) throw new CliError('Error! Missing KEY argument')
     if (flags.cas && flags.recurse) throw new CliError('Cannot specify both -cas and -recurse!')
+    if (flags.cas && flags.purge) throw new CliError('Cannot specify both -cas and -purge!')
     if (flags.cas && !flags['modify-index']) throw new CliError('Must specify -modify-index with -cas!')
     if (!flags.cas && flags['modify-index']) throw new CliError('Cannot specify -modify-index without -cas!')
     const query = { recurse: flags.recurse, cas: flags.cas ? flags['modify-index'] : undefined }
     const path = `/v1/kv/${keyPath(key)}`
     if (flags.recurse) await expectNamedNamespaceFor(api, key)
+    if (flags.purge) return cli.print(await purge(api, key, flags.recurse))
     const normalized = withoutEmptyParts(key)
     if (normalized !== key) {
       // Deleting a missing key succeeds, but this may be `a/b` with an extra slash.
@@ -42,3 +46,19 @@ export const kvDelete = agentCommand({
     )
   },
 })
+
+async function purge(api: AgentApi, key: string, recurse: boolean | undefined): Promise<string> {
+  const name = keyPath(key)
+  // Purging a misspelt name would succeed, and leave the secret where it is.
+  const known = recurse
+    ? await api.send('GET', `/v1/kv-changes/${name}`, { query: { limit: 1 }, accept: 404 })
+    : await api.send('GET', `/v1/kv/${name}`, { query: { history: true }, accept: 404 })
+  const hadVersions = known.status !== 404 && api.read<unknown[]>(known.body).length > 0
+  const { status } = await api.send('DELETE', `/v1/kv-purge/${name}`, { query: { recurse }, accept: 404 })
+  if (status === 404)
+    throw new CliError(
+      'Error! Nothing was purged: that needs Proconsul 0.12.0 on this agent and all servers. With Consul, omit -purge',
+    )
+  const what = recurse ? `keys with prefix${inNamespace(api)}` : 'key'
+  return `Success! Purged ${what}: ${key}${hadVersions ? '' : ' (no versions were kept under that name)'}\n`
+}

@@ -2,7 +2,7 @@
 import { noteAllBelow } from '../../access/read-scopes.ts'
 import { ownerOf, type Call } from '../../api/call.ts'
 import { read, type RegistryContext } from '../../api/reading/registry-context.ts'
-import { seesNode, seesNodes, visibleRecordsBelow, visibleVersionsOf } from '../../api/reading/visibility.ts'
+import { seesAuthorOf, seesNode, seesNodes, visibleRecordsBelow } from '../../api/reading/visibility.ts'
 import { failure } from '../../base/failure.ts'
 import { fairSemaphore, runSteps, type Steps } from '../../base/steps.ts'
 import { encodeRows } from '../../consul-json/encode.ts'
@@ -55,7 +55,7 @@ export function listKeyChanges(context: RegistryContext, call: Call): Promise<Ap
     for (const edit of edits) {
       if (found.length === limit) break
       if (!viewer || viewer.allows('key', access, edit.key)) {
-        const seesAuthor = !viewer || visibleVersionsOf(edit.key).isOpenTo(viewer)
+        const seesAuthor = !viewer || seesAuthorOf(edit.key, viewer)
         found.push(seesAuthor ? edit : { ...edit, author: undefined })
       } else isPartial = true
       yield

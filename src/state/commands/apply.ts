@@ -4,6 +4,7 @@ import * as topics from '../topics.ts'
 import type {
   Command,
   CommandResult,
+  KvPurgeCommand,
   RaiseFormatLevelCommand,
   SetAutopilotCommand,
   SetMetadataCommand,
@@ -23,6 +24,8 @@ export function applyCommand(tables: Tables, command: Command, index: number): C
       return expireKeys(kv, command, index)
     case 'kv-delete':
       return kv.delete(command, index)
+    case 'kv-purge':
+      return purge(tables, command, index)
     case 'register':
     case 'register-as-sent':
       return catalog.register(resolved(command, catalog), index)
@@ -67,6 +70,14 @@ export function applyCommand(tables: Tables, command: Command, index: number): C
     default:
       return tables.schema.command(command.type).apply(command, tables, index)
   }
+}
+
+function purge({ kv, changes }: Tables, { key, recurse }: KvPurgeCommand, index: number): CommandResult {
+  kv.delete({ type: 'kv-delete', key, recurse, cas: undefined }, index)
+  kv.versions.erase((each) => (recurse ? each.startsWith(key) : each === key))
+  // A stream that resumes would replay the values. It now starts again from the present.
+  changes.keys.forget(index)
+  return { done: true }
 }
 
 function setMetadata(tables: Tables, { key, value }: SetMetadataCommand): CommandResult {

@@ -84,6 +84,11 @@ export interface KvDeleteCommand {
   readonly cas: number | undefined
 }
 
+/** Deletes like `kv-delete`, and erases the earlier values of those keys, even if they no longer exist. */
+export interface KvPurgeCommand extends Pick<KvDeleteCommand, 'key' | 'recurse'> {
+  readonly type: 'kv-purge'
+}
+
 /**
  * Removes tombstones of keys, services and nodes that were deleted at or before this index.
  * The leader proposes this based on its clock.
@@ -186,6 +191,7 @@ export type CoreCommand =
   | KvSetExpiringCommand
   | ExpireKeysCommand
   | KvDeleteCommand
+  | KvPurgeCommand
   | ReapTombstonesCommand
   | SetMetadataCommand
   | RaiseFormatLevelCommand

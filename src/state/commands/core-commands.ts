@@ -1,3 +1,4 @@
+import { level11 } from '../../base/format-level.ts'
 import { hasLevel4Fields } from '../../records/service.ts'
 import type { CommandDeclaration } from '../schema/table.ts'
 import type { Command, CoreCommand } from './command.ts'
@@ -19,6 +20,7 @@ export const coreCommands: Readonly<
   'raise-format-level': { number: 8 },
   'register-as-sent': { number: 9 },
   'limit-key-versions': { number: 10 },
+  'kv-purge': { number: 13, level: level11 },
   'create-session': { number: 20 },
   'end-sessions': { number: 21 },
   'end-lock-delays': { number: 22 },

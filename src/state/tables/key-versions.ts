@@ -83,6 +83,7 @@ export class KeyVersions {
   #log: ChangeLog = emptyLog()
   /** How many bytes the next changes may take before some are removed. */
   #room = 0
+  #erasures = 0
 
   get limits(): VersionLimits {
     return this.#limits
@@ -105,6 +106,11 @@ export class KeyVersions {
     return this.#log.bytes
   }
 
+  /** Differs between servers. Erasing changes no index, so cached answers depend on this count. */
+  get erasures(): number {
+    return this.#erasures
+  }
+
   add(change: KeyChange): void {
     if (this.writtenAt === undefined || this.#limits.perKey === 0) return
     const { before, after } = change
@@ -112,6 +118,15 @@ export class KeyVersions {
     if (before && after && before.session !== after.session && isSame(before, after)) return
     this.#room -= append(this.#log, change, this.writtenAt, this.author)
     if (this.#room < 0) this.#remove(this.#limits.perKey)
+  }
+
+  /** Leaves `room` as it is: the freed size includes replaced changes, which a restored server does not have. */
+  erase(isErased: (key: string) => boolean): void {
+    const { changes, times, authors } = this.#log
+    this.#log = emptyLog()
+    for (const [at, change] of changes.entries())
+      if (!isErased(change.key)) append(this.#log, change, times[at] as number, authors[at])
+    this.#erasures += 1
   }
 
   /** Newest first. Begins with the current value or its deletion, even if that change was not kept. */

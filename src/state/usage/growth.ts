@@ -42,6 +42,7 @@ export function growthOf(tables: Tables, command: Command, roomBytes: number): n
     case 'transaction':
       return transactionGrowth(tables, command.operations, roomBytes)
     case 'kv-delete':
+    case 'kv-purge':
     case 'expire-keys':
     case 'claim-entries':
     case 'deregister':

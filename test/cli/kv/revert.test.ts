@@ -119,15 +119,18 @@ test.each([{ perKey: 0 }, { bytes: 3_000 }, { status: 404 }, { status: 403 }])(
   },
 )
 
-test('a reader sees neither authors nor that a change wrote hidden keys', async () => {
+test('a reader sees neither authors nor values, and nobody that a change wrote hidden keys', async () => {
   const world = await keyWorld({ first: '1' }, { hasAcls: true })
   const writer = await world.token('key_prefix "p/" { policy = "write" }')
   const reader = await world.token('key_prefix "p/a/" { policy = "read" }')
   await world.from(`sync ${writer}`, { 'a/b': '1', c: '1' })
   expect((await world.kv(`changes ${writer} p/a`)).stdout).toContain('by pipeline')
   expect((await world.kv(`changes ${reader} p/a`)).stdout).toMatch(/Z\n {2}\+ p\/a\/b\n$/)
-  expect((await world.kv(`revert -dry-run ${reader} p/a ${world.registry.index}`)).code).toBe(0)
-  expect((await world.kv(`revert -dry-run ${writer} p/a ${world.registry.index}`)).code).toBe(1)
+  const change = world.registry.index
+  const narrow = await world.token('key_prefix "p/a/" { policy = "write" }')
+  expect((await world.kv(`revert -dry-run ${reader} p/a ${change}`)).stderr).toContain('key:write')
+  expect((await world.kv(`revert -dry-run ${narrow} p/a ${change}`)).code).toBe(0)
+  expect((await world.kv(`revert -dry-run ${writer} p/a ${change}`)).code).toBe(1)
 })
 
 test.each(['limit=0', 'limit=1001', 'change=x', 'change='])('the route refuses ?%s', async (query) => {

@@ -76,6 +76,7 @@ export class Planner {
   readonly #probes = new Map<string, number>()
   #world = emptyWorld()
   #port = 10_000
+  #deletions = 0
 
   constructor(dice: Dice, hasAccessControl: boolean, hasPods: boolean) {
     this.dice = dice
@@ -195,7 +196,7 @@ export class Planner {
         this.#add(
           dice.chance(0.75)
             ? { type: 'set-key', ...entry(), how: dice.pick(['put', 'txn', 'if-absent']) }
-            : { type: 'delete-key', key: entry().key },
+            : { type: 'delete-key', key: entry().key, purges: this.#deletions++ % 2 === 0 },
         ),
       () =>
         dice.chance(0.5)

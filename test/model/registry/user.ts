@@ -150,7 +150,7 @@ export class User {
         return { line: `PUT /v1/kv/${key}${how === 'if-absent' ? '?cas=0' : ''}`, body: value }
       }
       case 'delete-key':
-        return { line: `DELETE /v1/kv/${key}` }
+        return { line: `DELETE /v1/${operation.purges ? 'kv-purge' : 'kv'}/${key}` }
       case 'acquire':
       case 'release':
         return { line: `PUT /v1/kv/${key}?${operation.type}=${session}`, body: operation.value }

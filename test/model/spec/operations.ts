@@ -28,7 +28,7 @@ export type StoreOperation =
   /** Without `id`, that of the node. Without `parts`, it is removed. */
   | { type: 'override'; node: Node; id?: string; parts?: Override }
   | { type: 'set-key'; key: string; value: string; how: 'put' | 'txn' | 'if-absent' }
-  | { type: 'delete-key'; key: string }
+  | { type: 'delete-key'; key: string; purges?: boolean }
   | { type: 'acquire' | 'release'; key: string; value: string; session: string }
   | ({ type: 'create-session'; session: string } & Session)
   | { type: 'destroy-session'; session: string }
