@@ -1,11 +1,5 @@
 import { ownBytes } from '../../base/own-bytes.ts'
-import type {
-  CommandResult,
-  KvDeleteCommand,
-  KvLockCommand,
-  KvPurgeCommand,
-  KvWrite,
-} from '../commands/command.ts'
+import type { CommandResult, KvDeleteCommand, KvLockCommand, KvWrite } from '../commands/command.ts'
 import type { KeyTree } from '../commands/operations.ts'
 import { KeyVersions, type ChangeRow } from './key-versions.ts'
 import { deletedBy, DeletedRanges, isDeleted, type DeletedRange } from './deleted-ranges.ts'
