@@ -32,12 +32,15 @@ interface Parts {
   readonly clock: Clock
 }
 
+const isSilence = (error: unknown): boolean => isFailure(error, 'link.timeout')
+
 export class Reachability {
   readonly #parts: Parts
   /** Includes unresponsive servers and servers without a leader. */
   readonly lost: LostServers
   /** Probes in progress or just finished, by address. False if the server has no leader; rejected if it did not respond. */
   readonly #probes = new Map<string, Promise<boolean>>()
+  readonly #linkProbes = new Map<string, Promise<boolean>>()
 
   constructor(parts: Parts) {
     this.#parts = parts
@@ -88,8 +91,8 @@ export class Reachability {
             () => {},
           )
       } catch (error) {
-        // A server that is shutting down rejects probes, but still finishes its requests.
-        if (isFailure(error, 'link.timeout')) return link.hangUp(server.address, datacenter)
+        if (isSilence(error) || (await this.#isLinkSilent(server, datacenter)))
+          return link.hangUp(server.address, datacenter)
       }
       if (!isOver) stop = clock.after(probeIntervalMs, () => void check())
     }
@@ -100,11 +103,25 @@ export class Reachability {
     }
   }
 
+  /**
+   * A refused probe has two causes. A server that is shutting down still finishes its requests, and declines a question on
+   * their connection at once. Behind a firewall that rejects packets, that connection is silent.
+   */
+  #isLinkSilent({ address }: ServerMember, datacenter: string): Promise<boolean> {
+    const isSilent =
+      this.#linkProbes.get(address) ??
+      this.#sendProbe(this.#parts.link, address, datacenter)
+        .then(() => false, isSilence)
+        .finally(() => this.#linkProbes.delete(address))
+    this.#linkProbes.set(address, isSilent)
+    return isSilent
+  }
+
   #probe(server: ServerMember, datacenter: string): Promise<boolean> {
     const { address } = server
     const known = this.#probes.get(address)
     if (known) return known
-    const call = this.#sendProbe(address, datacenter)
+    const call = this.#sendProbe(this.#parts.probes, address, datacenter)
     const forget = (): void => void this.#parts.clock.after(retentionMs, () => this.#probes.delete(address))
     call.then(forget, () => {
       this.lost.add(address)
@@ -114,8 +131,8 @@ export class Reachability {
     return call
   }
 
-  async #sendProbe(address: string, datacenter: string): Promise<boolean> {
-    const { probes, clock } = this.#parts
+  async #sendProbe(link: AgentLink, address: string, datacenter: string): Promise<boolean> {
+    const { clock } = this.#parts
     const question = { ...apiRequest('GET', '/v1/status/leader'), headers: { [routedHeader]: '1' } }
     const { cancellation } = question
     let stepsLeft = silentMs / stepMs
@@ -125,7 +142,7 @@ export class Reachability {
       else stop = clock.after(stepMs, step)
     }
     let stop = clock.after(stepMs, step)
-    const { body } = await probes.request(address, question, datacenter).finally(() => stop())
+    const { body } = await link.request(address, question, datacenter).finally(() => stop())
     if (cancellation.cancelled) throw failure('link.timeout', { seconds: silentMs / 1_000 })
     return body.toString() !== '""'
   }

@@ -229,7 +229,8 @@ test('an unresponsive server is detected, even if all callers give up early', as
 test('a server that is there may take its time', async () => {
   const answer = Promise.withResolvers<ApiReply>()
   const link = {
-    request: () => answer.promise,
+    request: (address: string, { path }: ApiRequest) =>
+      path === '/a' ? answer.promise : Promise.reject(new LinkLost(address, { unsent: true })),
     hangUp: () => expect.unreachable('it answered every call'),
   } as unknown as AgentLink
   // Before it stops, it refuses whatever is new.

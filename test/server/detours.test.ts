@@ -12,8 +12,11 @@ import { Reachability } from '../../src/server/reachability.ts'
 import { ManualClock } from '../support/manual-clock.ts'
 import { classify } from '../support/routes.ts'
 
-/** `breaks`: the request arrives, but the connection breaks before the reply. */
-type Fault = 'refuses' | 'drops' | 'breaks'
+/**
+ * `rejects`: a firewall refuses the new connection of the probes, and silences the open one.
+ * `breaks`: the request arrives, but the connection breaks before the reply.
+ */
+type Fault = 'refuses' | 'drops' | 'rejects' | 'breaks'
 type Name = 'a' | 'b' | 'c'
 
 const unreachable = 'Remote DC has no server currently reachable'
@@ -30,10 +33,11 @@ let members: ServerMember[]
 let aliveInWest: { address: string }[]
 let east: Record<Name, ReturnType<typeof server>>
 
-function linkOf(from: string): AgentLink {
+function linkOf(from: string, ifRejected: Fault): AgentLink {
   const hangUps = new Set<() => void>()
   async function request(address: string, sent: ApiRequest): Promise<ApiReply> {
-    const fault = faults[`${from}>${address}`]
+    const given = faults[`${from}>${address}`]
+    const fault = given === 'rejects' ? ifRejected : given
     const isProbe = sent.path === probePath
     if (!isProbe) paths.push(`${from}>${address}`)
     if (fault === 'refuses') throw new LinkLost(address, { unsent: true })
@@ -53,7 +57,7 @@ function linkOf(from: string): AgentLink {
 }
 
 function server(nodeName: string): { router: DatacenterRouter; detours: Detours; handle: ClassifiedHandler } {
-  const [link, probes] = [linkOf(nodeName), linkOf(nodeName)]
+  const [link, probes] = [linkOf(nodeName, 'drops'), linkOf(nodeName, 'refuses')]
   const reachability = new Reachability({ link, probes, clock })
   const hasOwnPath = (name: string) => reachability.recover(aliveInWest as ServerMember[], name)
   const detours = new Detours({ nodeName, servers: () => members, hasOwnPath, probes, clock })
@@ -103,6 +107,7 @@ async function pass(ms: number): Promise<void> {
 test.each([
   ['refuses connections', () => (faults['a>west'] = 'refuses'), 500],
   ['drops packets', () => (faults['a>west'] = 'drops'), 3_500],
+  ['rejects packets', () => (faults['a>west'] = 'rejects'), 3_500],
   ['is given up by its gossip', () => (aliveInWest = []), 500],
 ])('a server whose path %s uses that of a neighbour, and remembers it', async (_, cut, limitMs) => {
   cut()
@@ -176,7 +181,7 @@ describe.each(['stamped', 'always', 'after-loss', 'never'] as const)(
   'a write with the policy %s',
   (retry) => {
     // The reply lets the server stamp its writes.
-    beforeEach(async () => void (await send()))
+    beforeEach(async () => expect(await send()).toBe('west'))
 
     test('takes the detour if it was never sent', async () => {
       faults['a>west'] = 'refuses'
