@@ -79,6 +79,13 @@ test.each<[string, object, Partial<Host>, Partial<Host>, RegExp]>([
     /^host-changed: client_addr now also selects 172.17.0.1/,
   ],
   [
+    'a late bridge in a list',
+    { client_addr: '{{ GetPrivateIPs }}' },
+    {},
+    { idleAddresses: [docker0] },
+    /^host-changed: client_addr now also selects 172.17.0.1/,
+  ],
+  [
     'a late default route',
     privateIp,
     routeless,

@@ -25,7 +25,7 @@ const journal = (): Promise<string> => machine.run('journalctl --boot --unit pro
 const onNeighbour = (script: string): Promise<string> => neighbour.run('sh', '-ec', script)
 
 async function unit(): Promise<Record<string, string | undefined>> {
-  const names = 'Type,ActiveState,MainPID,NRestarts,Result,DropInPaths'
+  const names = 'Type,ActiveState,MainPID,NRestarts,Result,DropInPaths,TimeoutStartUSec'
   const lines = (await machine.run(`systemctl show --property=${names} proconsul`)).trim().split('\n')
   return Object.fromEntries(lines.map((line) => line.split(/=(.*)/)))
 }
@@ -162,6 +162,26 @@ test("Docker's idle bridge does not end the wait for an address, but a stop does
   await machine.connect()
   await machine.run('systemctl start proconsul')
   await servesNeighbour()
+})
+
+test('an agent whose host gets its name late waits for it, even beyond the timeout of its unit', async () => {
+  await machine.run('mkdir -p /etc/systemd/system.conf.d')
+  machine.write('/etc/systemd/system.conf.d/test.conf', `[Manager]\nDefaultTimeoutStartSec=${lateMs / 2}ms\n`)
+  machine.write('/etc/hostname', 'localhost\n')
+  onTestFinished(() => {
+    machine.write('/etc/systemd/system.conf.d/test.conf', '')
+    machine.write('/etc/hostname', `${machine.name}\n`)
+  })
+  await machine.reboot(connected)
+  await eventually('the agent waits', async () => (await journal()).includes("waiting for the host's name"))
+  const { MainPID } = await unit()
+  await sleep(lateMs)
+  expect(await unit()).toMatchObject({ ActiveState: 'activating', TimeoutStartUSec: '10s', MainPID })
+
+  await machine.run(`hostname ${machine.name}`)
+  await becomesActive()
+  await servesNeighbour()
+  expect(await unit()).toMatchObject({ MainPID, NRestarts: '0' })
 })
 
 test('the agent listens on a bridge without a carrier', async () => {

@@ -23,6 +23,7 @@ export interface AgentRun {
   readonly config: AgentConfig
   readonly log: AgentLog
   readonly reloader: Reloader
+  readonly onStarted: () => void
 }
 
 /**
@@ -46,6 +47,7 @@ export async function runAgent(run: AgentRun, cli: CliEnvironment): Promise<numb
   )
   // Written late, so that a second agent started by mistake does not overwrite the file of the first.
   if (config.pidFile !== undefined) await writePid(config.pidFile, agent, log)
+  run.onStarted()
   const { NOTIFY_SOCKET: systemd } = cli.environment
   if (systemd)
     void notifyReady(systemd).catch((error: Error) => log.warn(notNotified, { reason: error.message }))

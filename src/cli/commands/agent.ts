@@ -5,7 +5,9 @@ import { openNodeId } from '../../boot/identity.ts'
 import { agentFlagsOf, configLoader, loadConfig, type Loaded } from '../../config/load.ts'
 import { schema } from '../../features/features.ts'
 import { isFailure } from '../../base/failure.ts'
-import { runAgent } from '../agent/agent-run.ts'
+import { systemClock } from '../../agent/system-clock.ts'
+import { runAgent, type AgentRun } from '../agent/agent-run.ts'
+import { extendStartTimeout } from '../agent/service-manager.ts'
 import { banner } from '../agent/banner.ts'
 import type { Command } from '../command.ts'
 import { LogFile } from '../../log/log-file.ts'
@@ -31,28 +33,41 @@ export const agent: Command = {
     const load = configLoader(argv, schema)
     const first = load(thisHost())
     if (first.help) return 'help'
-    const prepared = await Promise.race([prepare(first, load, cli), ...stopsOfWait(first, cli)])
-    if (typeof prepared === 'string') throw new CliError(`==> ${prepared}: the agent was not started`)
-    const { atStart, config, nodeId } = prepared
-    const identified = { ...config, nodeId }
-    // Programs that read the log as JSON, line by line, cannot parse the banner.
-    if (!config.logJson) cli.print(banner(identified))
-    const copies = [...openLogFile(config.logFile, cli), ...connectSyslog(config.syslog, cli)]
-    const log = openAgentLog(config, cli, copies)
-    for (const warning of atStart.warnings) log.warn(warning)
-    for (const recommendation of recommendationsFor(config)) log.info(recommendation)
-    const reloader = new Reloader({
-      log,
-      atStart,
-      readAgain: () => loadConfig(argv, thisHost(), schema, config),
-    })
-    const unfollow = config.autoReload ? reloader.follow() : undefined
-    try {
-      return await runAgent({ config: identified, log, reloader }, renewingIdentity(config, cli))
-    } finally {
-      unfollow?.()
-    }
+    const { NOTIFY_SOCKET: systemd } = cli.environment
+    const stopExtending = systemd ? extendStartTimeout(systemd, systemClock) : () => {}
+    return start({ argv, load, first, onStarted: stopExtending }, cli).finally(stopExtending)
   },
+}
+
+interface Start extends Pick<AgentRun, 'onStarted'> {
+  readonly argv: readonly string[]
+  readonly load: (host: Host) => Loaded
+  readonly first: Loaded
+}
+
+/** Resolves with the exit code. */
+async function start({ argv, load, first, onStarted }: Start, cli: CliEnvironment): Promise<number> {
+  const prepared = await Promise.race([prepare(first, load, cli), ...stopsOfWait(first, cli)])
+  if (typeof prepared === 'string') throw new CliError(`==> ${prepared}: the agent was not started`)
+  const { atStart, config, nodeId } = prepared
+  const identified = { ...config, nodeId }
+  // Programs that read the log as JSON, line by line, cannot parse the banner.
+  if (!config.logJson) cli.print(banner(identified))
+  const copies = [...openLogFile(config.logFile, cli), ...connectSyslog(config.syslog, cli)]
+  const log = openAgentLog(config, cli, copies)
+  for (const warning of atStart.warnings) log.warn(warning)
+  for (const recommendation of recommendationsFor(config)) log.info(recommendation)
+  const reloader = new Reloader({
+    log,
+    atStart,
+    readAgain: () => loadConfig(argv, thisHost(), schema, config),
+  })
+  const unfollow = config.autoReload ? reloader.follow() : undefined
+  try {
+    return await runAgent({ config: identified, log, reloader, onStarted }, renewingIdentity(config, cli))
+  } finally {
+    unfollow?.()
+  }
 }
 
 interface Prepared {
