@@ -67,7 +67,7 @@ export const foreignSettings: ReadonlyMap<string, ForeignSetting> = new Map([
     `advertise_addr_wan_ipv4 advertise_addr_wan_ipv6
     autopilot.disable_upgrade_migration autopilot.redundancy_zone_tag autopilot.upgrade_version_tag
     cache cloud config_entries locality connect experiments peering
-    ports.proxy_max_port ports.proxy_min_port performance.enable_xds_load_balancing
+    ports.proxy_max_port ports.proxy_min_port enable_xds_load_balancing performance.enable_xds_load_balancing
     performance.grpc_keepalive_interval performance.grpc_keepalive_timeout
     primary_gateways_interval
     raft_boltdb raft_logstore raft_snapshot_interval raft_snapshot_threshold raft_trailing_logs
@@ -91,7 +91,7 @@ export const foreignSettings: ReadonlyMap<string, ForeignSetting> = new Map([
     'partition',
     { flag: 'partition', kind: 'text', fate: 'refused', reason: enterprise, harmless: ['default'] },
   ],
-  ...list('refused', 'any', 'segments license_path', enterprise),
+  ...list('refused', 'any', 'segments license_path global_registry', enterprise),
 ])
 
 const noAtlas = 'remove it: Atlas no longer exists'

@@ -9,6 +9,7 @@ const loadText = (text: string): ReturnType<typeof load> =>
 
 test.each([
   ['partition', 'partition = "default"'],
+  ['enable_xds_load_balancing', 'enable_xds_load_balancing = true'],
   ['raft_prevote_disabled', 'raft_prevote_disabled = true'],
   ['telemetry.certificate', 'telemetry { certificate { enabled = true, cache_duration = "5m" } }'],
   ...['read', 'read_header', 'write', 'idle'].map((name) => [
@@ -27,8 +28,8 @@ test('settings for what this agent never does are accepted', () => {
   expect(loadText(text)).toMatchObject({ problems: [], warnings: [] })
 })
 
-test('another partition is refused', () => {
-  expect(loadText('partition = "team-a"').problems).toEqual([expect.stringContaining('Consul Enterprise')])
+test.each(['partition = "team-a"', 'global_registry { enabled = true }'])('%s is refused', (text) => {
+  expect(loadText(text).problems).toEqual([expect.stringContaining('Consul Enterprise')])
 })
 
 test('tls_ecdh_curves is inherited, validated, and passed to TLS', () => {

@@ -32,7 +32,8 @@ const blank = /[ \t\r\n]+|#[^\n]*|\/\/[^\n]*|\/\*[^]*?\*\//y
 const name = /[\p{L}_][\p{L}\p{Nd}_.-]*/uy
 const number = /-?(?:0x[\da-f]+|\d+(?:\.\d*)?(?:e[+-]?\d+)?|\.\d+(?:e[+-]?\d+)?)/iy
 const plain = /[^"\\\n$]+/y
-const escape = /\\(?:([abfnrtv\\"])|([0-7]{3})|x([\da-fA-F]{2})|u([\da-fA-F]{4})|U([\da-fA-F]{8}))/y
+const escape = /\\(?:([abfnrtv\\"])|([4-7][0-7]{2})|u([\da-fA-F]{4})|U([\da-fA-F]{8}))/y
+const byteEscapes = /(?:\\(?:[0-3][0-7]{2}|x[\da-fA-F]{2}))+/y
 const heredoc = /<<(-?)([\p{L}\p{Nd}_]+)\n/uy
 
 const escaped: Readonly<Record<string, string>> = {
@@ -43,6 +44,14 @@ const escaped: Readonly<Record<string, string>> = {
   r: '\r',
   t: '\t',
   v: '\v',
+}
+
+/** As in Go, the escapes are the bytes of UTF-8. A string cannot hold other bytes, so those count as Latin-1. */
+function textOfBytes(escapes: string): string {
+  const byteOf = (digits: string): number => Number(digits.startsWith('x') ? `0${digits}` : `0o${digits}`)
+  const bytes = Buffer.from(escapes.split('\\').slice(1).map(byteOf))
+  const text = bytes.toString()
+  return bytes.equals(Buffer.from(text)) ? text : bytes.toString('latin1')
 }
 
 class Parser {
@@ -173,6 +182,8 @@ class Parser {
   }
 
   #escape(): string {
+    const bytes = this.#match(byteEscapes)
+    if (bytes) return textOfBytes(bytes[0])
     const match = this.#match(escape)
     if (!match) this.#fail('unknown escape; a backslash itself is written \\\\')
     const [, letter, octal, ...hex] = match

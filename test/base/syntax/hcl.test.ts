@@ -24,6 +24,8 @@ describe('HCL is parsed like in Consul:', () => {
     ['names with dots and dashes', 'a.b-c = 1', { 'a.b-c': 1 }],
     ['all comments', '# one\na = 1 // two\n/* three\n = */ b = 2 # end', { a: 1, b: 2 }],
     ['escapes', String.raw`a = "\"\\\n\t\x41é\U0001F600\101"`, { a: '"\\\n\tAé😀A' }],
+    ['the bytes of UTF-8', String.raw`a = "caf\xc3\xa9 caf\303\251 \xf0\x9f\230\x80"`, { a: 'café café 😀' }],
+    ['other bytes, which a string cannot hold', String.raw`a = "caf\xe9"`, { a: 'café' }],
     ['templates', String.raw`a = "x ${'$'}{node == "a\b"} $5"`, { a: 'x ${node == "a\\b"} $5' }],
     ['multi-line strings', 'a = <<EOF\n one\n  two\nEOF\nb = 1', { a: ' one\n  two\n', b: 1 }],
     [
