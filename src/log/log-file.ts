@@ -31,6 +31,7 @@ export class LogFile {
   readonly #stem: string
   readonly #ending: string
   readonly #writer: LineWriter
+  readonly #firstPruning: Promise<void>
   /** Undefined while the disk is too full to create it. */
   #file: number | undefined
   #bytes = 0
@@ -62,14 +63,16 @@ export class LogFile {
     } catch (error) {
       if (!isDiskFull(error)) throw error
     }
+    // The limit may be new, and a full disk needs the space now. The next rotation reports a failure.
+    this.#firstPruning = this.#forgetOld().catch(() => {})
   }
 
   /** A full or stalled disk must not stop the agent; other outputs of the log still receive every line. */
   readonly write = (line: string): void => this.#writer.write(line)
 
   /** Resolves when every line so far is written or lost. */
-  flushed(): Promise<void> {
-    return this.#writer.flushed()
+  async flushed(): Promise<void> {
+    await Promise.all([this.#firstPruning, this.#writer.flushed()])
   }
 
   /** Resolves with the remaining capacity of the current file. If the file cannot be renamed, logging continues in it. */

@@ -130,3 +130,10 @@ test('an agent that cannot write its log does not start', async () => {
   expect(code).toBe(1)
   expect(stderr).toMatch(/^==> Failed to setup logging: ENOENT.*see -log-file\n$/)
 })
+
+test('old files are pruned at the start, without a rotation', async () => {
+  for (const name of ['agent-1.log', 'agent-2.log', 'agent-3.log', 'agent-notes.log'])
+    writeFileSync(join(folder, name), '')
+  await open('agent.log', { keep: 1 }).flushed()
+  expect(readdirSync(folder).toSorted()).toEqual(['agent-3.log', 'agent-notes.log', 'agent.log'])
+})
