@@ -51,7 +51,7 @@ async function start(host: number, name: string, file: string): Promise<AgentPro
     .replaceAll('/etc/proconsul.d', directory)
     .replace('/var/lib/proconsul', join(home, 'data'))
   writeFileSync(join(home, 'proconsul.hcl'), text)
-  const agent = new AgentProcess(`${net}.${host}`, name, [`-config-dir=${home}`])
+  const agent = new AgentProcess(`${net}.${host}`, name, [`-config-dir=${home}`, '-https-port=8501'])
   agents.push(agent)
   await agent.start()
   return agent
@@ -80,7 +80,7 @@ test.skipIf(!findProgram('dig'))(
   'the guide leads to a secured cluster whose servers can be replaced',
   async () => {
     onTestFailed(() => console.log(agents.map(({ output }) => output).join('\n')))
-    await type(/^proconsul (keygen|tls)/, 4)
+    await type(/^proconsul (keygen|tls)/, 4, { '10.0.0.': `${net}.` })
     const [, second, third] = await Promise.all([startServer(1), startServer(2), startServer(3)])
     managementToken = secretIn(await eventually('ACLs are bootstrapped', () => type(/acl bootstrap/, 4)))
     for (const number of [1, 2, 3]) await giveToken(number)
@@ -94,6 +94,16 @@ test.skipIf(!findProgram('dig'))(
       return (await type(/^dig/, 20, { '127.0.0.1': client.host })).trim().split('\n').length === 3
     })
     await expect(client.put('/v1/kv/anonymous', 'x')).rejects.toThrow('403')
+
+    const job = [
+      '-ca-file=consul-agent-ca.pem',
+      '-client-cert=dc1-cli-consul-0.pem',
+      '-client-key=dc1-cli-consul-0-key.pem',
+    ]
+    for (const host of [4, 5, 6]) {
+      const members = `members -http-addr=https://${net}.${host}:8501 ${job.join(' ')}`
+      expect(await type(/^proconsul members/, host, { members })).toContain('web-1')
+    }
 
     // One replacement has the name and address of the dead server, and the other has new ones.
     await second.kill()

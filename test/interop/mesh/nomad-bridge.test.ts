@@ -119,7 +119,7 @@ const transparentGroup = (name: string): string => `
 async function startAgent(): Promise<void> {
   const config = `
     acl { enabled = true, default_policy = "deny", tokens { initial_management = "${management}", agent = "${management}", dns = "${management}" } }
-    addresses { dns = "${host.address}" }
+    addresses { dns = "127.0.0.1 ${host.address}" }
     ports { grpc = 8502 }`
   const args = [
     'agent',
