@@ -1,19 +1,18 @@
 /** The address that a request came from, on routes with `wantsCallerAddress`. */
 import { isIP } from 'node:net'
 import { parseAddress } from '../base/net/address.ts'
-import { formatIp, parseIp } from '../base/net/ip.ts'
+import { formatIp, parseIp, plainHost } from '../base/net/ip.ts'
 import type { ApiRequest } from '../ports/request.ts'
 
 /** Returns the caller's IP address. Empty for a Unix socket. */
 export function callerOf({ headers }: ApiRequest): string {
   const first = headers['x-forwarded-for']?.split(',')[0]?.trim() ?? ''
   // Some load balancers add the port.
-  return normalIp(first) ?? normalIp(parseAddress(first, 0)?.host ?? '') ?? ''
+  return normalIp(parseAddress(first, 0)?.host ?? '') ?? ''
 }
 
 /** Returns the canonical form of an IP address. Undefined for a hostname. */
 export function normalIp(text: string): string | undefined {
-  const bytes = isIP(text) ? parseIp(text) : undefined
-  const isMapped = bytes?.length === 16 && bytes.toString('hex').startsWith('00000000000000000000ffff')
-  return bytes && formatIp(isMapped ? bytes.subarray(12) : bytes)
+  const bytes = isIP(plainHost(text)) ? parseIp(text) : undefined
+  return bytes && formatIp(bytes)
 }

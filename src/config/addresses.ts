@@ -1,6 +1,7 @@
 /** Chooses the addresses of an agent from its settings and the addresses of the host. */
 import { BlockList, isIP, isIPv4 } from 'node:net'
 import { isLoopback } from '../base/dial/loopback.ts'
+import { plainHost } from '../base/net/ip.ts'
 import type { Expansion } from './address-template.ts'
 import { allAddressesOf, isOnContainerBridge, type Host, type HostAddress } from './host.ts'
 import { fillIn, type AddressUse } from './idle-interfaces.ts'
@@ -105,7 +106,7 @@ export function readAddresses(
 ): (FromTemplate & { readonly ips: readonly string[] }) | Problem {
   const found = readWords(text, host, use)
   if ('problem' in found) return found
-  const ips = found.words.map((word) => word.replace(/^\[(.*)\]$/, '$1'))
+  const ips = found.words.map((word) => plainHost(word.replace(/^\[(.*)\]$/, '$1')))
   const socket = ips.find(isSocket)
   if (socket && host.unsupported?.unixSockets)
     return { problem: `${socket}: ${host.unsupported.unixSockets}` }

@@ -1,5 +1,5 @@
 /** IP addresses as numbers, in their networks. Pure. */
-import { formatIp as ipText, parseIp } from '../base/net/ip.ts'
+import { formatIp as ipText, parseIpAsWritten } from '../base/net/ip.ts'
 
 export interface Network {
   readonly address: bigint
@@ -12,7 +12,7 @@ export interface Network {
 /** Parses `10.0.0.4`, `10.0.0.4/8` or the same in IPv6. Throws an error for other text. */
 export function networkOf(text: string, bits?: number): Network {
   const [ip = '', given] = text.split('/')
-  const bytes = parseIp(ip)
+  const bytes = parseIpAsWritten(ip)
   if (!bytes) throw new Error(`"${ip}" is not an IP address`)
   const address = BigInt(`0x${bytes.toString('hex')}`)
   const width = bytes.length === 4 ? 32 : 128

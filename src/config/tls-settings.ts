@@ -1,5 +1,6 @@
 /** The settings of TLS. `tls.ts` turns them into the rules for each type of connection. */
 import { isIP } from 'node:net'
+import { plainHost } from '../base/net/ip.ts'
 import { serverName } from '../rpc/agent-name.ts'
 import { readAddresses, warnOfEmptyParts } from './addresses.ts'
 import { domain } from './dns.ts'
@@ -238,7 +239,7 @@ function dnsSan(names: readonly string[], resolver: Resolver): readonly string[]
 /** A template without a result is only a warning, because Consul starts with it. */
 function readIpSan(text: string, resolver: Resolver): readonly string[] {
   const { problems, warnings, host } = resolver
-  if (isIP(text) !== 0) return [text]
+  if (isIP(plainHost(text)) !== 0) return [plainHost(text)]
   if (!text.includes('{{')) {
     problems.push(`auto_encrypt.ip_san: ${text} is not an IP address; names go into dns_san`)
     return []

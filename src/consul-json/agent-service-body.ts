@@ -1,5 +1,6 @@
 /** A service with its checks, as registered with an agent in a request or a configuration file. */
 import { isIP } from 'node:net'
+import { plainHost } from '../base/net/ip.ts'
 import type { ServiceRegistration } from '../ports/local-services.ts'
 import { failure } from '../base/failure.ts'
 import { metadataFault, metadataPairsMax } from '../base/rules/metadata.ts'
@@ -170,8 +171,8 @@ function refuseBadMeta(meta: ServiceData['meta'] = {}): void {
 /** An IP address is valid everywhere, so Consul also stores it under these names. */
 export function withLiteralAddress(service: ServiceData): ServiceData {
   const { address, port, taggedAddresses } = service
-  const version = isIP(address)
-  if (version === 0) return service
+  if (isIP(address) === 0) return service
+  const version = isIP(plainHost(address))
   const literal: ServiceAddress = { address, port }
   const own = { [`lan_ipv${version}`]: literal, [`wan_ipv${version}`]: literal }
   return { ...service, taggedAddresses: { ...own, ...taggedAddresses } }

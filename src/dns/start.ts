@@ -2,6 +2,7 @@
 import type { DnsConfig } from '../config/dns.ts'
 import type { Condition } from '../base/condition.ts'
 import { invariant } from '../base/invariant.ts'
+import { alsoOnIpv6Loopback } from '../base/net/ipv6-loopback.ts'
 import { listenerRemedy } from '../base/net/listener-remedy.ts'
 import type { Address } from '../base/net/address.ts'
 import type { DeclaredName } from './declared-name.ts'
@@ -25,6 +26,11 @@ export interface RunningDns {
   reconfigure(config: DnsConfig): void
   conditions(): readonly Condition[]
   stop(): Promise<void>
+}
+
+interface Place extends Address {
+  readonly responder: Responder
+  readonly remedy?: string
 }
 
 /** Rejects with `agent.cannot-start` if an address is in use. */
@@ -56,7 +62,8 @@ export async function startDns(parts: DnsParts, config: DnsConfig, datacenter: s
     responders.push(responder)
     return responder
   }
-  const serve = async (responder: Responder, address: Address, remedy?: string): Promise<void> => {
+  const serve = async ({ responder, remedy, host, port }: Place): Promise<void> => {
+    const address = { host, port }
     const serving = { responder, remedy, log, clock: parts.clock, batch }
     endings.push(await serveTcp(serving, address))
     const udp = new UdpHosts(serving, address)
@@ -65,12 +72,15 @@ export async function startDns(parts: DnsParts, config: DnsConfig, datacenter: s
   }
   try {
     const ordinary = responderFor(source.directory)
-    if (port !== undefined) for (const host of hosts) await serve(ordinary, { host, port })
+    const places: Place[] =
+      port === undefined ? [] : hosts.map((host) => ({ host, port, responder: ordinary }))
     for (const [namespace, own] of Map.groupBy(listeners, (each) => each.namespace)) {
       invariant(source.forListener, 'listeners have a source for all namespaces')
       const responder = responderFor(source.forListener(namespace))
-      for (const each of own) await serve(responder, each, listenerRemedy(each))
+      places.push(...own.map((each) => ({ ...each, responder, remedy: listenerRemedy(each) })))
     }
+    for (const place of places) await serve(place)
+    await alsoOnIpv6Loopback(places, serve, log)
   } catch (error) {
     await stop()
     throw error

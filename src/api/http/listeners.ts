@@ -1,13 +1,15 @@
 /** Starts a listener on every address and socket that the configuration names. */
 import type { Socket } from 'node:net'
 import type { ClientConnections } from '../../base/net/client-connections.ts'
+import { alsoOnIpv6Loopback } from '../../base/net/ipv6-loopback.ts'
 import { listenerRemedy } from '../../base/net/listener-remedy.ts'
-import { listenerPort } from '../../base/rules/namespace.ts'
+import { listenerPort, type PortRule } from '../../base/rules/namespace.ts'
 import type { Shutdown } from '../../base/shutdown.ts'
 import type { AgentConfig } from '../../config/config.ts'
 import type { Tools } from '../../ports/tools.ts'
 import type { RouteTable } from '../routing/route-table.ts'
-import { startListener, type Listener, type ListenerParts } from './listener.ts'
+import type { ListenAddress } from './listen-address.ts'
+import { startListener, type Listener, type ListenerParts, type ListenerSettings } from './listener.ts'
 import type { LeaseSource } from './threads/leases.ts'
 import type { HttpThreads, PoolParts, PoolSettings } from './threads/pool.ts'
 import { suggestThreads } from './threads/suggestion.ts'
@@ -31,6 +33,8 @@ type Settings = Pick<
   'server' | 'clientHosts' | 'httpsHosts' | 'ports' | 'http' | 'limits' | 'ui' | 'acl' | 'namespaceListeners'
 >
 
+type Place = ListenAddress & Pick<ListenerSettings, 'tls' | 'offersHttp2'> & { readonly listener?: PortRule }
+
 export async function startListeners(parts: Parts, config: Settings, shutdown: Shutdown): Promise<void> {
   const { handler, routes, audit, log, clients } = parts
   const { clientHosts, httpsHosts, ports, http, limits } = config
@@ -43,10 +47,19 @@ export async function startListeners(parts: Parts, config: Settings, shutdown: S
   const rules = { ...http, defaultPolicy: config.acl.defaultPolicy }
   // Threads count and hand over connections with one request at a time.
   const offersHttp2 = http.isHttp2Enabled && !(config.server && http.threads > 0)
-  const places = [
+  const places: readonly Place[] = [
     ...clientHosts.map((host) => ({ host, port: ports.http })),
     ...httpsHosts.map((host) => ({ host, port: ports.https, tls, offersHttp2 })),
     ...http.sockets.map((file) => ({ file, rights: http.socketRights })),
+    ...config.namespaceListeners
+      .filter(({ protocol }) => protocol !== 'dns')
+      .map(({ namespace, protocol, host, port }) => ({
+        host,
+        port,
+        listener: listenerPort(namespace),
+        remedy: listenerRemedy({ namespace, host, port }),
+        ...(protocol === 'https' && { tls, offersHttp2 }),
+      })),
   ]
   const listeners: Listener[] = []
   const threadSettings = {
@@ -60,31 +73,23 @@ export async function startListeners(parts: Parts, config: Settings, shutdown: S
   shutdown.push(async () => {
     await Promise.all([threads, ...listeners].map(async (each) => each?.stop()))
   })
-  for (const place of places) {
-    // Node.js can only move TCP sockets to another thread.
+  const open = async ({ listener, ...place }: Place): Promise<void> => {
+    // Node.js can only move TCP sockets to another thread. Those of namespaces stay too: a thread's cache cannot
+    // tell listeners apart, and would give prod's answer to dev.
     const handOver =
-      threads && 'host' in place ? (socket: Socket) => threads.handOver(socket, 'tls' in place) : undefined
+      threads && 'host' in place && !listener
+        ? (socket: Socket) => threads.handOver(socket, 'tls' in place)
+        : undefined
+    const own: typeof handler = listener ? (request) => handler({ ...request, listener }) : handler
     const settings = { ...place, ...bodyLimits, rules, clients, handOver }
-    listeners.push(await startListener({ handler, routes, audit, ...(ui && { ui }) }, settings))
+    listeners.push(await startListener({ handler: own, routes, audit, ...(ui && { ui }) }, settings))
   }
-  // These stay on the main thread. A thread's cache cannot tell listeners apart, and would give prod's answer to dev.
-  for (const { namespace, protocol, host, port } of config.namespaceListeners) {
-    if (protocol === 'dns') continue
-    const listener = listenerPort(namespace)
-    const own: typeof handler = (request) => handler({ ...request, listener })
-    const settings = {
-      host,
-      port,
-      ...bodyLimits,
-      rules,
-      clients,
-      ...(protocol === 'https' && { tls, offersHttp2 }),
-    }
-    const remedy = listenerRemedy({ namespace, host, port })
-    listeners.push(
-      await startListener({ handler: own, routes, audit, ...(ui && { ui }) }, { ...settings, remedy }),
-    )
-  }
+  for (const place of places) await open(place)
+  await alsoOnIpv6Loopback(
+    places.filter((place) => 'host' in place),
+    open,
+    log,
+  )
 }
 
 async function startThreads(

@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto'
 import { isIP } from 'node:net'
+import { plainHost } from '../../base/net/ip.ts'
 import { withNamespace } from '../../consul-json/namespace.ts'
 import { compareKeys } from '../../base/order.ts'
 import type { LocalAgent, ServiceOwner } from '../../ports/local-services.ts'
@@ -121,7 +122,7 @@ const hasTooManyChecks = (body?: { readonly Checks: readonly unknown[] }): boole
 function taggedAddressFault({ taggedAddresses = {} }: ServiceData): string | undefined {
   for (const [name, { address }] of Object.entries(taggedAddresses)) {
     const family = /^[lw]an_ipv([46])$/.exec(name)?.[1]
-    if (family !== undefined && isIP(address) !== Number(family))
+    if (family !== undefined && ![address, plainHost(address)].map(isIP).includes(Number(family)))
       return `Service tagged address "${name}" must be a valid ipv${family} address, got ${JSON.stringify(address)}`
   }
   return undefined

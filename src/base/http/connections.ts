@@ -25,6 +25,8 @@ export interface ConnectionSettings {
   readonly proxy?: Proxy | undefined
   /** A Unix socket or named pipe to connect to instead of the URL's host. */
   readonly socketPath?: string | undefined
+  /** The interface for link-local IPv6 addresses, which a `URL` cannot hold. */
+  readonly zone?: string | undefined
   /** Called before each request and redirect. May throw to refuse the host. */
   readonly lookupFor?: (host: string) => Lookup
 }
@@ -62,7 +64,7 @@ export class Connections {
 
   /** Returns the `node:http` request options for this hop. */
   async optionsFor(hop: Hop, proxy: Proxy | undefined): Promise<RequestOptions & DialSettings> {
-    const { tls, socketPath, lookupFor } = this.#settings
+    const { tls, socketPath, zone, lookupFor } = this.#settings
     const { url, method, path, headers } = hop
     const target = endpointOf(url)
     const common = { method, auth: loginOf(url), dialLookup: lookupFor?.(target.host) }
@@ -70,7 +72,8 @@ export class Connections {
     if (isSecure || !proxy || isSocks(proxy)) {
       const agent = await this.#agent(url.protocol, proxy)
       const own = isSecure && (typeof tls === 'function' ? tls(target.host) : tls)
-      return { ...own, ...common, ...target, socketPath, path, headers, agent }
+      const host = zone && target.host.includes(':') ? `${target.host}%${zone}` : target.host
+      return { ...own, ...common, ...target, host, socketPath, path, headers, agent }
     }
     // A proxy takes the host from the request line, so a `Host` header must be applied there.
     const host = typeof headers.host === 'string' ? headers.host : url.host

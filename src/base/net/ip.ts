@@ -1,7 +1,33 @@
 /** Converts IP addresses between text and network bytes. */
 
-/** Returns 4 or 16 bytes, or undefined if the text is not an address, for example a host name. */
+const mappedPrefix = Buffer.from('00000000000000000000ffff', 'hex')
+
+/** Dual-stack sockets report the IPv4 address 10.0.0.4 as `::ffff:10.0.0.4`. */
+function unmapped<Bytes extends Uint8Array>(bytes: Bytes): Bytes {
+  const isMapped = bytes.length === 16 && mappedPrefix.equals(bytes.subarray(0, 12))
+  return isMapped ? (bytes.subarray(12) as Bytes) : bytes
+}
+
+/**
+ * Returns 4 bytes for IPv4 in any notation, 16 for IPv6 with or without brackets, and undefined if the text is not an
+ * address, for example a host name.
+ */
 export function parseIp(text: string): Buffer | undefined {
+  const isBracketed = text.startsWith('[') && text.endsWith(']') && text.includes(':')
+  const bytes = parseIpAsWritten(isBracketed ? text.slice(1, -1) : text)
+  return bytes && unmapped(bytes)
+}
+
+/** The usual notation of an IP address, with its zone. Any other text is returned as it is. */
+export function plainHost(text: string): string {
+  const bytes = text.includes(':') ? parseIp(text) : undefined
+  if (!bytes) return text
+  const zone = bytes.length === 16 ? (/%[^\]]*/.exec(text)?.[0] ?? '') : ''
+  return `${formatIp(bytes)}${zone}`
+}
+
+/** For networks and socket calls, where `::ffff:10.0.0.4` has 16 bytes. */
+export function parseIpAsWritten(text: string): Buffer | undefined {
   return text.includes(':') ? parseIpv6(text.replace(/^([^%]*)%.*$/, '$1')) : parseIpv4(text)
 }
 
@@ -39,7 +65,8 @@ function parseIpv6(text: string): Buffer | undefined {
 }
 
 /** The shortest form, as in URLs. Returns undefined unless there are 4 or 16 bytes. */
-export function formatIp(bytes: Uint8Array): string | undefined {
+export function formatIp(given: Uint8Array): string | undefined {
+  const bytes = unmapped(given)
   if (bytes.length === 4) return bytes.join('.')
   if (bytes.length !== 16) return undefined
   const groups = Array.from(

@@ -1,6 +1,7 @@
 /**
  * Chooses the proxy for a request from environment variables, with the rules of Go and therefore of Consul.
  */
+import { parseIp } from './ip.ts'
 
 type Environment = Readonly<Record<string, string | undefined>>
 
@@ -66,17 +67,6 @@ function matches(exception: string, { host, port }: Target): boolean {
 
 /** Returns the 32 or 128 binary digits of an IP address, or undefined if it is none. */
 function bitsOf(text: string): string | undefined {
-  if (/^\d+(\.\d+){3}$/.test(text)) return binary(text.split('.').map(Number), 8)
-  const plain = text.includes(':') ? URL.parse(`http://[${text}]`)?.hostname.slice(1, -1) : undefined
-  if (plain === undefined) return undefined
-  const [head = [], tail = []] = plain.split('::').map((part) => part.split(':').filter(Boolean))
-  const zeros = Array.from({ length: 8 - head.length - tail.length }, () => '0')
-  return binary(
-    [...head, ...zeros, ...tail].map((group) => Number.parseInt(group, 16)),
-    16,
-  )
-}
-
-function binary(numbers: readonly number[], digits: number): string {
-  return numbers.map((number) => number.toString(2).padStart(digits, '0')).join('')
+  const bytes = parseIp(text)
+  return bytes && Array.from(bytes, (byte) => byte.toString(2).padStart(8, '0')).join('')
 }

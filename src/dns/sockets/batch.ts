@@ -7,7 +7,7 @@ import { isIPv6 } from 'node:net'
 import type { Address } from '../../base/net/address.ts'
 import type { Logger } from '../../base/logger.ts'
 import { addressText } from '../caller.ts'
-import { parseIp } from '../../base/net/ip.ts'
+import { parseIpAsWritten } from '../../base/net/ip.ts'
 import { questionBytesMax } from '../answer/message.ts'
 import { loadSystem, logFallback, type System } from './system-calls.ts'
 
@@ -241,7 +241,7 @@ export class Batch {
  * Encodes `struct sockaddr_in` or `sockaddr_in6`. Returns undefined for addresses that include an interface.
  */
 function socketName({ host, port }: Address): Buffer | undefined {
-  const ip = host.includes('%') ? undefined : parseIp(host)
+  const ip = host.includes('%') ? undefined : parseIpAsWritten(host)
   if (!ip) return undefined
   const isV6 = isIPv6(host)
   const name = Buffer.alloc(isV6 ? nameBytes : 16)

@@ -4,7 +4,7 @@
  */
 import { ruleLevels } from '../../state/rule-levels.ts'
 import { askedId } from '../../agent/local/checks/own-check-ids.ts'
-import { parseIp } from '../../base/net/ip.ts'
+import { parseIpAsWritten } from '../../base/net/ip.ts'
 import { maintenanceCheckId } from '../../base/rules/check-ids.ts'
 import { endpointOf } from '../../base/rules/expired-instances.ts'
 import { field, optional, record, stamps } from '../../records/record.ts'
@@ -367,7 +367,7 @@ function makeWayForAgent(name: string, state: StateWriter, index: number): void 
   const [{ catalog }, rows] = [state, state.rows(instanceTable)]
   if (state.formatLevel < ruleLevels.clusterServiceClaims || rows.size === 0) return
   const address = name.toLowerCase().replaceAll('-', ':')
-  const host = parseIp(address) && catalog.host(name)
+  const host = parseIpAsWritten(address) && catalog.host(name)
   if (!host || (host.record.id === '' && !host.check('serfHealth'))) return
   const node = clusterNode(nodeNamesOf(address)[1], address)
   if (!keepsInstances(state, node.name)) return

@@ -1,5 +1,5 @@
 import { isAnyAddress } from '../../base/net/address.ts'
-import { parseIp } from '../../base/net/ip.ts'
+import { parseIp, plainHost } from '../../base/net/ip.ts'
 import { secret } from '../../config/converters.ts'
 import { featureSettings } from '../../config/feature-settings.ts'
 import { setting } from '../../config/setting.ts'
@@ -19,9 +19,10 @@ export const dockerSettings = featureSettings({
       example: '"10.0.0.4"',
       reloads: true,
       convert(text, { problems }, key) {
-        if (text && (!parseIp(text) || isAnyAddress(text)))
+        const ip = text && plainHost(text)
+        if (ip && (!parseIp(ip) || isAnyAddress(ip)))
           problems.push(`${key}: "${text}": expected an IP address of the host, such as 10.0.0.4`)
-        return text || undefined
+        return ip || undefined
       },
     }),
     network: setting('docker.network', {

@@ -2,7 +2,7 @@
 import type { Address } from '../../base/net/address.ts'
 import { failure } from '../../base/failure.ts'
 import type { PoolMember, Query, QueryListener, ReceivedQuery } from '../ports.ts'
-import { formatIp, parseIp } from '../wire/ip.ts'
+import { formatIp, parseIp } from '../../base/net/ip.ts'
 import {
   encodeRelay,
   queryFlag,

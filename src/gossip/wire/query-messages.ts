@@ -1,6 +1,6 @@
 /** serf's queries and responses, with fields in Go's declaration order. */
 import type { Address } from '../../base/net/address.ts'
-import { formatIp, parseIp } from './ip.ts'
+import { formatIp, parseIp } from '../../base/net/ip.ts'
 import { Malformed } from '../../base/msgpack/malformed.ts'
 import { Reader } from '../../base/msgpack/reader.ts'
 import {

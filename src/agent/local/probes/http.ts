@@ -15,10 +15,14 @@ import { normalizeHead } from './normalize-head.ts'
 
 type HttpAction = Extract<CheckAction, { kind: 'http' }>
 
+/** Such as `http://[fe80::1%25eth0]`, where `%25` is the escaped percent sign. */
+const zoned = /^(https?:\/\/(?:[^/?#@[]*@)?\[[\da-f:]+)%(?:25)?([\w.-]+)\]/i
+
 /** 2xx is passing unless the check lists other statuses, 429 is a warning, everything else critical. Follows redirects. */
 export function httpProbe(action: HttpAction, bodyBytesMax: number): Probe {
+  const zone = zoned.exec(action.url)?.[2]
   // Without a host it means this host, as in Consul.
-  const url = URL.parse(action.url.replace(/^(https?:\/\/):/i, '$1localhost:'))
+  const url = URL.parse(action.url.replace(zoned, '$1]').replace(/^(https?:\/\/):/i, '$1localhost:'))
   if (!url || !/^https?:$/.test(url.protocol)) {
     // In an invalid URL, the password may contain any character.
     const shown = action.url.replace(/^((?:[^:/]*:\/\/)?[^:/]*:).*@/s, '$1***@')
@@ -29,8 +33,9 @@ export function httpProbe(action: HttpAction, bodyBytesMax: number): Probe {
   const client = new HttpClient({
     tls: (host) => tlsOptions(host, action.tls),
     lookupFor: (host) => lookupFor(host, action.guard),
-    // A proxy would resolve the name itself.
-    ...(action.guard && { environment: {} }),
+    zone,
+    // A proxy would resolve the name itself, and does not have this host's interfaces.
+    ...((action.guard ?? zone) && { environment: {} }),
   })
   const request = requestOf(action, url)
   return (done) => {

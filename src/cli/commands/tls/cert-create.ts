@@ -5,6 +5,7 @@ import { newKeyPair } from '../../../base/tls/keys.ts'
 import { parseFlags, type FlagTable, type FlagValues } from '../../../config/flags.ts'
 import { readPair, UnusableFile } from '../../../config/tls-files.ts'
 import type { Command } from '../../command.ts'
+import { plainHost } from '../../../base/net/ip.ts'
 import { CliError } from '../../cli-error.ts'
 import { checkName, saveNew, validityOf } from './new-files.ts'
 
@@ -109,7 +110,7 @@ function roleOf(values: Values): Role {
 function namesOf(role: Role, values: Values): { dnsNames: string[]; ipAddresses: string[] } {
   const { domain = 'consul', dc = 'dc1', node } = values
   const dnsNames = (values['additional-dnsname'] ?? []).map((name) => name.trim()).filter(Boolean)
-  const ipAddresses = (values['additional-ipaddress'] ?? []).map((ip) => ip.trim()).filter(Boolean)
+  const ipAddresses = (values['additional-ipaddress'] ?? []).map((ip) => plainHost(ip.trim())).filter(Boolean)
   checkName('dc', dc)
   checkName('domain', domain)
   if (node) checkName('node', node)

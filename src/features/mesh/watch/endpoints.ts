@@ -1,4 +1,5 @@
 /** Turns rows of `/v1/health/` and of prepared queries into endpoints. */
+import { plainHost } from '../../../base/net/ip.ts'
 import { compareText } from '../../../base/order.ts'
 import { realStatus } from '../../../base/rules/protected-status.ts'
 import {
@@ -89,7 +90,9 @@ function placeOf(
   return {
     node: Node.Node,
     id: Service.ID,
-    address: wan?.Address || Service.Address || (isRemote && Node.TaggedAddresses?.wan) || Node.Address,
+    address: plainHost(
+      wan?.Address || Service.Address || (isRemote && Node.TaggedAddresses?.wan) || Node.Address,
+    ),
     port: wan?.Port || Service.Port,
   }
 }

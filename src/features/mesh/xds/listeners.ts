@@ -4,6 +4,7 @@ import { createServer, type Server, type Socket } from 'node:net'
 import { clearSocketFile, setSocketPermissions } from '../../../api/http/socket-file.ts'
 import { descriptors } from '../../../base/files/descriptors.ts'
 import { formatAddress, type Address } from '../../../base/net/address.ts'
+import { alsoOnIpv6Loopback } from '../../../base/net/ipv6-loopback.ts'
 import type { AgentConfig } from '../../../config/config.ts'
 import { settingsOf } from '../../../config/feature-settings.ts'
 import { Refusals } from '../../../rpc/refusals.ts'
@@ -22,6 +23,9 @@ export interface XdsListeners {
 }
 
 const connectionsMax = 16_384
+
+const cannotOpen =
+  'cannot open a gRPC port, so Envoy gets NO configuration there; free it, or choose another with -grpc-port or -grpc-tls-port'
 
 /** Never rejects: a port that cannot be opened must not take the agent's services down with it. */
 export async function openListeners(
@@ -61,22 +65,20 @@ export async function openListeners(
   }
   const open = async ({ port, hosts, files }: GrpcPort, take: (socket: Socket) => void): Promise<number> => {
     const before = listeners.length
-    for (const endpoint of [...hosts.map((host) => ({ host, port })), ...files]) {
+    const addresses = hosts.map((host) => ({ host, port }))
+    const add = async (endpoint: Address | string): Promise<void> => {
       const listener = createServer({ noDelay: true }, (socket) => accept(socket, take))
-      try {
-        await listen(listener, endpoint, config)
-        listeners.push(listener.on('error', (error) => refusals.add('', error.message)))
-      } catch (error) {
+      await listen(listener, endpoint, config).catch((error: unknown) => {
         listener.close()
-        log.error(
-          'cannot open a gRPC port, so Envoy gets NO configuration there; free it, or choose another with -grpc-port or -grpc-tls-port',
-          {
-            address: typeof endpoint === 'string' ? endpoint : formatAddress(endpoint),
-            error: (error as Error).message,
-          },
-        )
-      }
+        throw error
+      })
+      listeners.push(listener.on('error', (error) => refusals.add('', error.message)))
     }
+    for (const endpoint of [...addresses, ...files]) {
+      const address = typeof endpoint === 'string' ? endpoint : formatAddress(endpoint)
+      await add(endpoint).catch(({ message }: Error) => log.error(cannotOpen, { address, error: message }))
+    }
+    if (listeners.length > before) await alsoOnIpv6Loopback(addresses, add, log)
     return listeners.length > before ? port : -1
   }
 

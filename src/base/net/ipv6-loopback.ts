@@ -1,0 +1,24 @@
+/**
+ * In Consul, `0.0.0.0` includes IPv6, so programs that resolve `localhost` to `::1` reach it. Here it includes only that
+ * one IPv6 address, because any other could open the port past a firewall that filters only IPv4.
+ */
+import type { Logger } from '../logger.ts'
+import { formatAddress, type Address } from './address.ts'
+
+const host = '::1'
+
+/** Call after opening `places`. A host may lack IPv6, and nobody has asked for `::1`, so a failure stops nothing. */
+export async function alsoOnIpv6Loopback<Place extends Address>(
+  places: readonly Place[],
+  open: (place: Place) => Promise<unknown>,
+  log: Pick<Logger, 'info'>,
+): Promise<void> {
+  const isListed = ({ port }: Address): boolean =>
+    places.some((each) => each.host === host && each.port === port)
+  for (const place of places.filter((each) => each.host === '0.0.0.0' && !isListed(each))) {
+    const twin = { ...place, host }
+    await open(twin).catch(({ message }: Error) =>
+      log.info(`only IPv4 reaches ${formatAddress(place)}`, { reason: message }),
+    )
+  }
+}
