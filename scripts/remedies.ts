@@ -4,7 +4,7 @@ import type { FailureCode } from '../src/base/failure.ts'
 export const remedies: Readonly<Record<FailureCode, string>> = {
   'raft.no-leader':
     'Nothing was changed; retry. If the error persists, [most servers are down](recovery.md#losing-the-majority).',
-  'raft.not-leader': 'Nothing was changed, except perhaps by a restore, which may be repeated; retry.',
+  'raft.not-leader': 'Nothing was changed; retry.',
   'raft.outcome-unknown':
     'The write [can still take effect later](failover.md#when-the-outcome-is-unknown). Use `?cas`, which is safe to repeat and cannot overwrite a later write.',
   'raft.stamp-refused': 'None. The agent that sent the write handles this, and applications never see it.',
@@ -92,7 +92,7 @@ export const remedies: Readonly<Record<FailureCode, string>> = {
     'Create the first token with `proconsul acl bootstrap`; see [Access control](access-control.md).',
   'access.unknown-token':
     'Check the secret that was sent: no token has it, or it was deleted or has expired.',
-  'api.busy': 'Close connections that you no longer need. Nothing was changed.',
+  'api.busy': 'Nothing was changed. Try again, and close connections that you no longer need.',
   'mesh.sign-rate':
     'Agents retry automatically. If the error persists, raise `CSRMaxPerSecond` in the [CA configuration](mesh/certificates.md#configuration).',
   'mesh.needs-proof':

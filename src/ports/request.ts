@@ -35,6 +35,11 @@ export interface ApiRequest {
   /** Cancelled when the client has disconnected. Waiting handlers must then stop. */
   readonly cancellation: Cancellation
   /**
+   * For a program's write: cancelled as soon as the program may have given up. Over HTTP/1.1, that looks the same as a client that
+   * has only closed its sending side, and still waits. It is not passed on to other agents.
+   */
+  readonly hangUp?: Cancellation | undefined
+  /**
    * The socket of the HTTP client, without an address if another agent relays the request. Its reply may be a stream.
    * Undefined if an agent reads the reply itself.
    */

@@ -23,9 +23,10 @@ export interface NeededPermission {
 
 /**
  * When an agent may send a request again although a server may have received it.
- * - `stamped`: at any time, from format level 6. It takes effect at most once. Declare it with `stamped()`.
+ * - `stamped`: at any time. It takes effect at most once. Declare it with `stamped()`.
  * - `always`: at any time. Even a copy that arrives after the caller's next request is harmless.
- * - `after-loss`: once the connection is lost. It can run twice, but a late copy would undo later writes.
+ * - `after-loss`: once the connection is lost. It can run twice, so it is only for an agent's own status reports, whose
+ *   next one repairs what a late copy has undone.
  * - `never`
  */
 export type RetryPolicy = 'stamped' | 'always' | 'after-loss' | 'never'
@@ -51,6 +52,11 @@ export interface RouteFacts {
   readonly exposes?: readonly string[]
   /** Required for every write that servers handle. */
   readonly retry?: RetryPolicy
+  /**
+   * What a write may change, for `agent/write-order.ts`: everything whose subject begins with this. `*` stands for the
+   * name at the end of the path. The default is the part of the path after `/v1/`, such as `session`.
+   */
+  readonly subject?: string
   /**
    * The caller gets the rejection of a retry, even if an earlier attempt is in doubt. Deployment scripts act on it:
    * 404 tells them that there is nothing to drain, and 429 to try again.

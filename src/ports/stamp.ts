@@ -13,7 +13,12 @@ export interface Stamp extends Commit {
   readonly id: string
   /** Another attempt may have taken effect, or may still. */
   readonly isRetry: boolean
+  /** The keys of the agent's earlier writes with an unknown outcome. None may take effect after this one. */
+  readonly withdrawn: string[]
 }
+
+/** An agent forgets the oldest of more writes in doubt. */
+export const withdrawnMax = 1_024
 
 /** What every server remembers about a stamped log entry. */
 export interface Receipt {
@@ -23,11 +28,17 @@ export interface Receipt {
   readonly recordId: string
 }
 
+export type Append<T> = (key?: string, content?: 'empty') => Promise<T>
+
 /** Admits the log entry of a stamped write on the leader, unless another attempt has one. */
 export interface StampGuard {
-  readonly isRetry: boolean
-  /** Calls `append` in the same turn as its checks. `key` belongs in the entry. Rejects with `raft.stamp-refused`. */
-  propose<T extends { readonly index: number }>(append: (key?: string) => Promise<T>): Promise<T>
+  /** Another copy, or a withdrawn write, may still arrive. So even a write that changes nothing needs an entry. */
+  readonly needsEntry: boolean
+  /**
+   * Calls `append` in the same turn as its checks, first for an empty entry for each withdrawn write. `key` belongs
+   * in the entry. Rejects with `raft.stamp-refused`.
+   */
+  propose<T extends { readonly index: number }>(append: Append<T>): Promise<T>
 }
 
 /** Given with the last command of a request. Earlier commands must be safe to repeat. */

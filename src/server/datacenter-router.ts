@@ -7,7 +7,7 @@ import { codeOf } from '../base/error-code.ts'
 import { failure } from '../base/failure.ts'
 import { pause } from '../base/pause.ts'
 import type { DatacenterDirectory } from '../agent/membership/datacenter-directory.ts'
-import { Attempts, LinkLost, type AgentLink, type Suspicion } from '../agent/link/index.ts'
+import { Attempts, LinkLost, Stamps, type AgentLink, type Suspicion } from '../agent/link/index.ts'
 import { type ApiReply, hadNoEffect, isLagging, replyOf } from '../ports/request.ts'
 import {
   clusterHeader,
@@ -56,6 +56,7 @@ export class DatacenterRouter {
   readonly #parts: RouterParts
   /** By datacenter, from its latest reply. */
   readonly #commits = new Map<string, Commit>()
+  readonly #stamps = new Map<string, Stamps>()
 
   constructor(parts: RouterParts) {
     this.#parts = parts
@@ -80,7 +81,7 @@ export class DatacenterRouter {
     // The first attempt may have been sent on to that datacenter too, which left no receipt here.
     if (request.stamp?.isRetry) return replyOf(failure('raft.stamp-refused'))
     const routed = { ...request, headers: this.#headersFor(request), stamp: undefined }
-    const attempts = new Attempts(routed, this.#commits.get(datacenter))
+    const attempts = new Attempts(routed, this.#stampsFor(datacenter))
     const routing = { datacenter, request: routed, attempts }
     const reply =
       detourHeader in request.headers
@@ -145,6 +146,12 @@ export class DatacenterRouter {
       return attempts.conclude(reply)
     }
     return undefined
+  }
+
+  #stampsFor(datacenter: string): Stamps {
+    const stamps = this.#stamps.get(datacenter) ?? new Stamps(() => this.#commits.get(datacenter))
+    this.#stamps.set(datacenter, stamps)
+    return stamps
   }
 
   /**

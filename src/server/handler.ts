@@ -7,7 +7,7 @@ import { failure } from '../base/failure.ts'
 import { smallBodyBytesMax } from '../base/system/held-requests.ts'
 import { memory } from '../base/system/memory.ts'
 import type { RaftServer, RaftStatus } from '../raft/index.ts'
-import { Attempts, LinkLost, type AgentLink, type ForwardingHealth } from '../agent/link/index.ts'
+import { Attempts, LinkLost, Stamps, type AgentLink, type ForwardingHealth } from '../agent/link/index.ts'
 import {
   type ApiReply,
   canTryAnotherServer,
@@ -42,18 +42,21 @@ interface HandlerParts {
 
 export function serverHandler(parts: HandlerParts, settings: { readonly holdMs: number }): ClassifiedHandler {
   const { raft, clock, api } = parts
+  const stamps = new Stamps(parts.commit)
 
   const write = async (request: ClassifiedRequest): Promise<ApiReply> => {
     const isForwarded = request.headers[forwardedHeader] !== undefined
     const beganMs = clock.nowMs()
     const { role, term } = raft.status()
-    // A leader learns the outcome of its own proposals from the log, so they need no stamp.
-    const reply = role === 'leader' ? await api(request) : undefined
+    // A leader learns the outcome of its own proposals from the log, so they need no stamp, except to withdraw
+    // what it has forwarded as a follower.
+    const mustWithdraw = stamps.hasWriteInDoubt && !isForwarded && !request.stamp
+    const reply = role === 'leader' && !mustWithdraw ? await api(request) : undefined
     if (isForwarded) return reply ? withTerm(raft, reply) : replyOf(failure('raft.not-leader'))
     if (reply && (!canTryAnotherServer(request, reply) || request.cancellation.cancelled)) return reply
     const deadlineMs = (reply && wasWithLeader(reply) ? clock.nowMs() : beganMs) + settings.holdMs
     if (reply && clock.nowMs() >= deadlineMs && raft.status().term === term) return reply
-    const attempts = new Attempts(request, parts.commit())
+    const attempts = new Attempts(request, stamps)
     const delivery = { request, attempts, deadlineMs, holdMs: settings.holdMs, hasReply: false }
     const last = await deliver(parts, delivery)
     if (request.route.isWrite && !delivery.hasReply && (isInDoubt(last) || hadNoEffect(last)))

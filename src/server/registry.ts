@@ -42,6 +42,7 @@ import { ConditionReports } from './conditions/reports.ts'
 import { CoordinateBatches } from './leader/coordinate-batches.ts'
 import type { DatacenterRouter } from './datacenter-router.ts'
 import { AgeMonitor } from './raft-group/age-monitor.ts'
+import { emptyCommand } from '../state/commands/command.ts'
 import type { Author } from '../state/author.ts'
 import { entryOf } from './machine.ts'
 import { StateQuota, type StateQuotaParts } from './quota/state-quota.ts'
@@ -249,12 +250,18 @@ export class ServerRegistry implements Registry {
     const beganMs = clock.nowMs()
     fence?.()
     levels.require(state.schema.levelOf(command.type))
-    // A retry needs a receipt, which keeps the first attempt from taking effect later.
-    const unchanged = guard?.isRetry ? undefined : unchangedAt({ raft, state }, command, this.#holdMs)
+    const unchanged = guard?.needsEntry ? undefined : unchangedAt({ raft, state }, command, this.#holdMs)
     const at = unchanged && (await unchanged)
     if (at !== undefined) return { index: at, result: { done: true } }
-    const append = (key?: string): ReturnType<RaftServer['propose']> =>
-      raft.propose(entryOf(command, state, author, key === undefined ? undefined : { key, recordId }))
+    const append = (key?: string, content?: 'empty'): ReturnType<RaftServer['propose']> =>
+      raft.propose(
+        entryOf(
+          content ? emptyCommand : command,
+          state,
+          author,
+          key === undefined ? undefined : { key, recordId },
+        ),
+      )
     const { index, result } = await this.quota.admit(command, () => {
       fence?.()
       if (this.runningRestores.size > 0) refuseDuringRestore(state, command)

@@ -4,6 +4,7 @@ import { findToken } from '../access/token-policies.ts'
 import type { Shutdown } from '../base/shutdown.ts'
 import { AgentLink, ForwardingHealth } from '../agent/link/index.ts'
 import type { Network } from '../agent/network.ts'
+import { writeOrder } from '../agent/write-order.ts'
 import type { Limits } from '../config/limits.ts'
 import type { ClassifiedRequest, Layer } from '../ports/route.ts'
 import type { Tools } from '../ports/tools.ts'
@@ -72,6 +73,7 @@ interface RequestParts extends StampParts {
   readonly network: Pick<Network, 'link' | 'servers'>
   readonly raft: RaftServer
   readonly router: DatacenterRouter
+  readonly elsewhere: RouterParts['elsewhere']
   readonly snapshot: Pick<BootstrapSnapshot, 'refuseUntilRestored'>
   readonly floor: Pick<LevelFloor, 'untilReached'>
   readonly isCaughtUp: () => boolean
@@ -80,6 +82,7 @@ interface RequestParts extends StampParts {
 
 export type ServerLayers = Readonly<
   Record<
+    | 'inOrder'
     | 'toOtherDatacenter'
     | 'withinRates'
     | 'refuseForOtherCluster'
@@ -100,6 +103,7 @@ export function createLayers(parts: RequestParts): ServerLayers {
   parts.resources.conditions.add(() => health.conditions())
   const forwarding = { raft, link, servers, clock, health, commit: () => commitOf(parts) }
   return {
+    inOrder: writeOrder({ clock, elsewhere: parts.elsewhere }),
     toOtherDatacenter: (next) => router.around(next),
     withinRates: (next) =>
       withinRates(next, { clock, log, metrics, requests: () => limits().requests, leads }),

@@ -5,7 +5,6 @@ export {
   authorOf,
   decodeCommand,
   encodeCommand,
-  stampKeyBytes,
   stampOf,
   timeOf,
   withAuthor,

@@ -61,17 +61,23 @@ test('a server limits only requests for its own datacenter, before they wait for
     untilCaughtUp: named('caught-up'),
     refuseForOtherCluster: named('cluster'),
     withinRates: named('rates'),
+    inOrder: named('order'),
     toOtherDatacenter: named('datacenter'),
   }
   expect((await ask(serverLayers(layers, echo('api')), 'GET /v1/kv/a')).text).toBe(
-    'datacenter rates cluster caught-up leader once api',
+    'order datacenter rates cluster caught-up leader once api',
   )
 })
 
 test('the cache and shared reads come after a client agent has refused disabled routes', async () => {
-  const parts = { hasAccessControl: false, cache: named('cache'), sharing: named('sharing') }
+  const parts = {
+    hasAccessControl: false,
+    cache: named('cache'),
+    sharing: named('sharing'),
+    inOrder: named('order'),
+  }
   const handler = clientLayers(parts, echo('forwarder'))
-  expect((await ask(handler, 'GET /v1/kv/a')).text).toBe('cache sharing forwarder')
+  expect((await ask(handler, 'GET /v1/kv/a')).text).toBe('order cache sharing forwarder')
   expect(await ask(handler, 'GET /v1/acl/tokens')).toMatchObject({
     status: 401,
     text: 'ACL support disabled',

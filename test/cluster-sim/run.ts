@@ -27,6 +27,7 @@ import { Creations } from './users/creations.ts'
 import { Database } from './users/database/database.ts'
 import { callDuringFailover } from './users/failover.ts'
 import { watchIntervals } from './users/intervals.ts'
+import { ImpatientWriters } from './users/impatient.ts'
 import { Keys } from './users/keys.ts'
 import { handoverMs, Lock } from './users/locks.ts'
 import { judgeMembers, watchMembers } from './users/members.ts'
@@ -61,6 +62,7 @@ export class Run {
   readonly backups = new Backups(this)
   readonly lock = new Lock()
   readonly confirmations = new Confirmations()
+  readonly impatient = new ImpatientWriters(this)
   readonly creations = new Creations(this)
   readonly removals = new Removals(this)
   readonly database = new Database(this)
@@ -298,5 +300,6 @@ export class Run {
     if (difference) return this.fail('converges', difference)
     this.store.judge()
     await this.creations.judge()
+    await this.impatient.judge()
   }
 }

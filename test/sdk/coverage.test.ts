@@ -273,12 +273,7 @@ test('only reads and harmless writes are repeated if they may have been carried 
   expect(repeated.length).toBeGreaterThan(50)
   const harmful = repeated.filter(([, [line = '']]) => {
     const route = routeOf(line)
-    return (
-      route?.isWrite &&
-      route.retry !== 'always' &&
-      route.retry !== 'after-loss' &&
-      route.answeredBy !== 'this-agent'
-    )
+    return route?.isWrite && route.retry !== 'always' && route.answeredBy !== 'this-agent'
   })
   expect(harmful).toEqual([])
   const never = ['kv.set', 'kv.delete', 'session.create', 'event.fire', 'agent.leave', 'acl.createToken']

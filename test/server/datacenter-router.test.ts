@@ -291,13 +291,13 @@ test('another cluster with the same name is only used if no server of the first 
 
 test('the retry of a write with a stamp of this datacenter is not sent to another', async () => {
   const write = classify(apiRequest('PUT', '/v1/acl/token'))
-  const stamp = { id: 'a', cluster: 'ours', position: 1, isRetry: true }
+  const stamp = { id: 'a', cluster: 'ours', position: 1, isRetry: true, withdrawn: [] }
   expect(await router.send('dc2', { ...write, stamp })).toEqual(replyOf(failure('raft.stamp-refused')))
   expect(asked).toEqual([])
   expect((await router.send('dc2', { ...write, stamp: { ...stamp, isRetry: false } })).status).toBe(200)
 })
 
-const localStamp = { id: 'local', cluster: 'ours', position: 90, isRetry: false }
+const localStamp = { id: 'local', cluster: 'ours', position: 90, isRetry: false, withdrawn: [] }
 const writeWith = (stamp: Stamp | undefined) =>
   router.send('dc2', classify({ ...apiRequest('PUT', '/v1/acl/token'), stamp }))
 
@@ -308,7 +308,9 @@ test.each([undefined, localStamp])(
     await ask('GET /a?dc2')
     lost.set('near', { unsent: false })
     expect((await writeWith(stamp)).body.toString()).toBe('far')
-    expect(stamps).toEqual([false, true].map((isRetry) => ({ ...commit, id: stamps[0]?.id, isRetry })))
+    expect(stamps).toEqual(
+      [false, true].map((isRetry) => ({ ...commit, id: stamps[0]?.id, isRetry, withdrawn: [] })),
+    )
   },
 )
 

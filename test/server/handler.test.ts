@@ -100,11 +100,11 @@ test.each([
     path: '/v1/session/renew/x',
     times: 2,
   },
-  { what: 'a snapshot is restored at the next one', method: 'PUT', path: '/v1/snapshot', times: 2 },
+  { what: 'a snapshot is not restored again', method: 'PUT', path: '/v1/snapshot', times: 1 },
   {
-    what: 'nobody knows whether a key was written, and it is not written again',
-    method: 'PUT',
-    path: '/v1/kv/a',
+    what: 'nobody knows whether a peering was deleted, and it is not deleted again',
+    method: 'DELETE',
+    path: '/v1/peering/a',
     times: 1,
   },
 ])('when the leader is lost before it answers, $what', async ({ method, path, times }) => {

@@ -75,12 +75,12 @@ export class Connect extends Endpoints {
 
   /** Calls with the mode `local` or `remote` then fail without a healthy gateway. Not in Consul. */
   async enableMeshGatewayModes(options?: RequestOptions): Promise<void> {
-    await this.write('PUT', path`/v1/connect/mesh-gateway-modes`, { options, isRepeatable: true })
+    await this.write('PUT', path`/v1/connect/mesh-gateway-modes`, { options })
   }
 
   /** Lets the entries and intentions of the primary datacenter replace those of one that was its own primary. Not in Consul. */
   async acceptPrimaryEntries(options?: RequestOptions): Promise<void> {
-    await this.write('PUT', path`/v1/config-accept-primary`, { options, isRepeatable: true })
+    await this.write('PUT', path`/v1/config-accept-primary`, { options })
   }
 
   /** By precedence, the highest first. */

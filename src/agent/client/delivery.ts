@@ -17,8 +17,7 @@ import {
 } from '../../ports/blocking-query.ts'
 import { canTryAnotherServer, isInDoubt, replyOf, wasWithLeader, type ApiReply } from '../../ports/request.ts'
 import { needsLeader, type ClassifiedRequest } from '../../ports/route.ts'
-import type { Commit } from '../../ports/stamp.ts'
-import { Attempts, LinkLost, type ForwardingHealth } from '../link/index.ts'
+import { Attempts, LinkLost, type ForwardingHealth, type Stamps } from '../link/index.ts'
 import type { ServerMember } from '../membership/tags.ts'
 import type { LeaderProbes } from './leader-probes.ts'
 import type { ServerChoice, Tried } from './server-choice.ts'
@@ -32,6 +31,7 @@ export interface DeliveryParts {
   readonly probes: LeaderProbes
   readonly monitor: ServerMonitor
   readonly health: ForwardingHealth
+  readonly stamps: Stamps
   /** Sends one attempt. Rejects with `LinkLost`. */
   readonly send: (server: ServerMember, attempt: ClassifiedRequest) => Promise<ApiReply>
   /** Whether a request is for this agent's datacenter. */
@@ -69,12 +69,12 @@ export class Delivery {
   /** A connection broke while its server had the request. */
   #wasInterrupted = false
 
-  constructor(parts: DeliveryParts, request: ClassifiedRequest, commit: Commit | undefined) {
+  constructor(parts: DeliveryParts, request: ClassifiedRequest) {
     this.#parts = parts
     this.#request = request
     this.#isForOurLeader = needsLeader(request) && parts.isLocal(request)
     // For another datacenter, the server that routes the write stamps it.
-    this.#attempts = new Attempts(request, this.#isForOurLeader ? commit : undefined)
+    this.#attempts = new Attempts(request, this.#isForOurLeader ? parts.stamps : undefined)
     this.#beganAtMs = parts.clock.nowMs()
     this.#deadlineMs = this.#beganAtMs + (request.route.failsFast ? quickSearchMs : parts.holdMs)
   }

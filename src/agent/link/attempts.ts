@@ -8,7 +8,6 @@
  * stamp at most once, and answers other attempts from the stored result, the *receipt*. It refuses a stamp
  * that is older than its receipts. See src/server/receipts/DESIGN.md.
  */
-import { randomUUID } from 'node:crypto'
 import { Cancellation } from '../../base/cancellation.ts'
 import { codeOf } from '../../base/error-code.ts'
 import { failure } from '../../base/failure.ts'
@@ -19,8 +18,9 @@ import {
   type ClassifiedRequest,
   type RetryPolicy,
 } from '../../ports/route.ts'
-import type { Commit, Stamp } from '../../ports/stamp.ts'
+import type { Stamp } from '../../ports/stamp.ts'
 import { LinkLost } from './link-lost.ts'
+import { isValid, type Stamps } from './stamps.ts'
 
 /**
  * Calls `leave` when the server seems to have failed, although its connection is still open. The returned
@@ -44,12 +44,11 @@ const isFinal = (reply: ApiReply): boolean =>
 /** The attempt met no leader, or its stamp was refused. That says nothing about the write itself. */
 const wasTurnedAway = (reply: ApiReply): boolean => hadNoEffect(reply) || isStampRefused(reply)
 
-const stampAt = (commit: Commit | undefined): Stamp | undefined =>
-  commit && { id: randomUUID(), cluster: commit.cluster, position: commit.position, isRetry: false }
-
 export class Attempts {
   readonly #request: ClassifiedRequest
   readonly #policy: RetryPolicy
+  /** Undefined unless this agent stamps the request. */
+  readonly #stamps: Stamps | undefined
   #stamp: Stamp | undefined
   #restamps = 0
   /** The stamped attempts that have not ended. */
@@ -61,14 +60,12 @@ export class Attempts {
   /** Called when the last open attempt ends. Only one call of `send` or `conclude` waits at a time. */
   #onSettled: ((answer: ApiReply | undefined) => void) | undefined
 
-  /**
-   * `commit` is the latest log position that a server has reported; without one, no stamp can be made. A
-   * stamp from the previous hop is kept, because that agent may send the same write by another path too.
-   */
-  constructor(request: ClassifiedRequest, commit: Commit | undefined) {
+  /** A stamp from the previous hop is kept, because that agent may send the same write by another path too. */
+  constructor(request: ClassifiedRequest, stamps: Stamps | undefined) {
     this.#request = request
     this.#policy = retryPolicyOf(request)
-    this.#stamp = request.stamp ?? (this.#policy === 'stamped' ? stampAt(commit) : undefined)
+    this.#stamps = this.#policy === 'stamped' && !request.stamp ? stamps : undefined
+    this.#stamp = request.stamp ?? this.#stamps?.make()
   }
 
   /** Whether a stamped attempt has taken effect, or may. */
@@ -78,7 +75,7 @@ export class Attempts {
 
   /**
    * Whether the request can go to another server after this loss: no handler has seen it, its stamp prevents
-   * a second execution, or its route accepts one.
+   * a second execution, or a second one is harmless.
    */
   survives(loss: LinkLost): boolean {
     const mayRunTwice = this.#policy === 'always' || this.#policy === 'after-loss'
@@ -101,8 +98,11 @@ export class Attempts {
    * doubt, the outcome is unknown.
    */
   conclude(last: ApiReply): ApiReply | Promise<ApiReply> {
+    const stamp = this.#stamp
+    if (stamp && this.#answer?.hasReceipt) this.#stamps?.noteReceipt(stamp)
     if (this.#answer && isFinal(this.#answer)) return this.#answer
     if (this.#open.length > 0) return this.#settled().then(() => this.conclude(last))
+    if (stamp && this.#hasAttemptInDoubt) this.#stamps?.noteInDoubt(this.#request, stamp)
     if (this.#request.route.reportsRejection && this.#answer) return this.#answer
     if (this.#hasAttemptInDoubt) return isInDoubt(last) ? last : replyOf(failure('raft.outcome-unknown'))
     return this.#answer ?? last
@@ -116,11 +116,13 @@ export class Attempts {
     // To the leader, a new stamp is a new write. If an attempt with the old stamp also took effect, the write
     // would run twice. Only the agent that made the stamp knows all attempts, and it must first see each of
     // them end without effect.
-    const isStampOfPreviousHop = Boolean(this.#request.stamp)
-    if (isStampOfPreviousHop) return reply
+    const stamps = this.#stamps
+    if (!stamps) return reply
     await this.#settled()
     if (this.mayHaveEffect) return reply
-    this.#stamp = ++this.#restamps > restampsMax ? undefined : stampAt(reply.commit)
+    if (isValid(this.#stamp)) this.#restamps++
+    const commit = reply.commit ?? stamps.commit()
+    this.#stamp = commit && this.#restamps <= restampsMax ? stamps.make(commit) : undefined
     return this.send(ask, suspicion)
   }
 
@@ -130,7 +132,8 @@ export class Attempts {
     const stamp = this.#stamp && this.mayHaveEffect ? { ...this.#stamp, isRetry: true } : this.#stamp
     const cancellation = new Cancellation()
     const forget = this.#request.cancellation.onCancel(() => cancellation.cancel())
-    if (stamp) this.#open = [...this.#open, cancellation]
+    const isTracked = isValid(stamp)
+    if (isTracked) this.#open = [...this.#open, cancellation]
     return new Promise((resolve, reject) => {
       const stopSuspicion = suspicion?.(() => {
         // A suspected server may only be paused, and deliver its copy after the caller's next write. The
@@ -138,17 +141,17 @@ export class Attempts {
         if (!stamp && this.#policy !== 'always') return
         resolve(undefined)
         // A stamped attempt stays open, because its reply may be the only one that counts.
-        if (!stamp) cancellation.cancel()
+        if (!isTracked) cancellation.cancel()
       })
       const end = (reply: ApiReply): void => {
         stopSuspicion?.()
         // A stream continues until its caller disconnects.
         if (!reply.stream) forget()
-        if (stamp) this.#settle(cancellation, stamp, reply)
+        if (isTracked) this.#settle(cancellation, stamp, reply)
       }
       // V8 allocates a function literal that is assigned to a property in the old generation. There it would
       // keep the whole request alive until the next full collection.
-      if (stamp) this.#onSettled = resolve
+      if (isTracked) this.#onSettled = resolve
       ask({ ...this.#request, cancellation, stamp }).then(
         (reply) => {
           resolve(reply)

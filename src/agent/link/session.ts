@@ -1,5 +1,6 @@
 import type { ServerDuplexStream } from '@grpc/grpc-js'
 import { splitNamespacePrefix } from '../../base/rules/namespace.ts'
+import { stampKeyBytes } from '../../base/rules/stamp-key.ts'
 import { Body } from '../../base/body.ts'
 import { Cancellation } from '../../base/cancellation.ts'
 import { failure } from '../../base/failure.ts'
@@ -27,7 +28,7 @@ import type { LinkLimits } from './limits.ts'
 import { Outbox, type Sink } from './outbox.ts'
 import { readRelayMark, streamedIfLong } from './relayed-replies.ts'
 import { StreamedBodies } from './streamed-bodies.ts'
-import type { Commit, Stamp } from '../../ports/stamp.ts'
+import { withdrawnMax, type Commit, type Stamp } from '../../ports/stamp.ts'
 import type { Stamp__Output } from '../../gen/proconsul/agent/v1/Stamp.ts'
 
 export type IncomingStream = ServerDuplexStream<Frames__Output, Frames>
@@ -282,8 +283,10 @@ function withCommit(stream: IncomingStream, source: CommitSource): Sink {
   }
 }
 
-function stampFrom({ id = '', cluster = '', position = 0, isRetry = false }: Stamp__Output): Stamp {
-  return { id, cluster, position, isRetry }
+function stampFrom(stamp: Stamp__Output): Stamp {
+  const { id = '', cluster = '', position = 0, isRetry = false, withdrawn = [] } = stamp
+  const keys = withdrawn.slice(-withdrawnMax).filter(({ length }) => length === stampKeyBytes)
+  return { id, cluster, position, isRetry, withdrawn: keys }
 }
 
 /** Has no side effects, so another server can handle it. */

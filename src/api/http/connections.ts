@@ -58,10 +58,14 @@ export class Connections {
     // likely disconnected.
     socket.on('end', () => {
       if (inFlight.has('long')) socket.destroy()
+      for (const { hangUp } of inFlight.requests) hangUp?.cancel()
     })
     socket.on('close', () => {
       this.#inFlight.delete(socket)
-      for (const { cancellation } of inFlight.requests) cancellation.cancel()
+      for (const { cancellation, hangUp } of inFlight.requests) {
+        cancellation.cancel()
+        hangUp?.cancel()
+      }
     })
   }
 

@@ -10,6 +10,8 @@ export type Kind = 'read' | 'write' | 'long'
 
 export interface PendingRequest {
   readonly cancellation: Cancellation
+  /** See `ApiRequest`. Only writes need one. */
+  readonly hangUp: Cancellation | undefined
   kind: Kind
 }
 

@@ -4,6 +4,7 @@ import type { Socket } from 'node:net'
 import { Cancellation } from '../../base/cancellation.ts'
 import { failure, RegistryError } from '../../base/failure.ts'
 import type { ApiReply } from '../../ports/request.ts'
+import { isWriteMethod } from '../../ports/route.ts'
 import { errorReply } from '../replies.ts'
 import type { InFlightRequests } from './connections.ts'
 import type { Exchange, Head, Kind, Sink } from './exchange.ts'
@@ -21,6 +22,7 @@ export interface ListenerState {
 
 export class Http1Exchange implements Exchange {
   readonly cancellation = new Cancellation()
+  readonly hangUp: Cancellation | undefined
   kind: Kind = 'read'
   readonly extraBytes = 0
   readonly body: IncomingMessage
@@ -33,6 +35,7 @@ export class Http1Exchange implements Exchange {
   constructor(response: ServerResponse, inFlight: InFlightRequests, listener: ListenerState) {
     this.body = response.req
     this.caller = response.req.socket
+    this.hangUp = isWriteMethod(this.method) ? new Cancellation() : undefined
     this.#response = inFlight.lastAnswer = response
     this.#inFlight = inFlight
     this.#listener = listener

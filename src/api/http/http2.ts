@@ -130,6 +130,7 @@ const ignoreError = (): void => {}
 
 class Http2Exchange implements Exchange {
   readonly cancellation = new Cancellation()
+  readonly hangUp = this.cancellation
   kind: Kind = 'read'
   isPending = false
   readonly body: ServerHttp2Stream

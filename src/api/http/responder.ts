@@ -257,7 +257,7 @@ function requestOf(
   route: RouteFacts,
   body: Buffer,
 ): ClassifiedRequest {
-  const { method, caller, cancellation } = exchange
+  const { method, caller, cancellation, hangUp } = exchange
   const { token, query } = takeToken(sent, exchange.headers)
   const headers = headersRead(exchange, route, token)
   return {
@@ -270,6 +270,7 @@ function requestOf(
     headers,
     body,
     cancellation,
+    hangUp,
     caller,
   }
 }

@@ -1,4 +1,5 @@
 import type { OtherNamespaces } from '../../ports/namespaces.ts'
+import { emptyCommand } from '../../state/commands/command.ts'
 import type { Registry, WriteOptions } from '../../ports/registry.ts'
 import type { ApiHandler, ApiReply } from '../../ports/request.ts'
 import type { Clock } from '../../base/clock.ts'
@@ -210,9 +211,8 @@ const nothingFound = 'none'
 export async function removeNothing(
   { registry }: RegistryContext,
   { guard }: WriteOptions,
-  emptyCommand: Command,
 ): Promise<ApiReply> {
-  if (guard?.isRetry) await registry.write(emptyCommand, undefined, { guard, recordId: nothingFound })
+  if (guard?.needsEntry) await registry.write(emptyCommand, undefined, { guard, recordId: nothingFound })
   return jsonReply(false)
 }
 

@@ -56,13 +56,14 @@ export const registryRoutes: readonly Route<RegistryContext>[] = [
     get('/v1/kv/', kv.readKv, { consumes: { kind: 'key' }, isLeasable: true }),
     get('/v1/kv-changes/', listChanges, { exposes: ['/v1/kv/*'] }),
     ...stamped(replayKeyWrite, [
-      put('/v1/kv/', kv.writeKv, { permission: keyWrite, hasOwnBodyLimit: true }),
-      del('/v1/kv/', kv.deleteKv, { isAllWithoutName: true }),
-      del('/v1/kv-purge/', kv.purgeKv, { isAllWithoutName: true, exposes: ['/v1/kv/*'] }),
+      put('/v1/kv/', kv.writeKv, { permission: keyWrite, hasOwnBodyLimit: true, subject: 'kv/*' }),
+      del('/v1/kv/', kv.deleteKv, { isAllWithoutName: true, subject: 'kv/*' }),
+      del('/v1/kv-purge/', kv.purgeKv, { isAllWithoutName: true, exposes: ['/v1/kv/*'], subject: 'kv/*' }),
     ]),
     ...stamped(txn.replayTransaction, [
       put('/v1/txn', txn.runTransaction, {
         answeredBy: leaderIfChanging,
+        subject: '',
         hasOwnBodyLimit: true,
         namespaceIn: ['KV', 'Node.Node', 'Service.Service', 'Check.Check', 'Session.Session'],
         scope: 'cluster',
@@ -192,11 +193,10 @@ export const registryRoutes: readonly Route<RegistryContext>[] = [
 
   ...sharing({ isFile: true, scope: 'cluster', permission: aclWrite }, [
     get('/v1/snapshot', snapshot.saveSnapshot, { namespaces: 'shared' }),
-    // Only the last of two restores matters, but a late copy would erase acknowledged writes.
     put('/v1/snapshot', snapshot.restoreSnapshot, {
       namespaces: 'unless-existing',
       needsDefaultAt: ['fixed', 'naming'],
-      retry: 'after-loss',
+      retry: 'never',
     }),
   ]),
 

@@ -145,10 +145,10 @@ async function askLeader(
   { request }: Call,
   host: string,
 ): Promise<ApiReply | undefined> {
-  const { method, query, body, cancellation } = request
+  const { method, query, body, cancellation, hangUp } = request
   const path = ownerPrefix + request.path.slice(agentPrefix.length)
   const headers = { ...tokenHeaders(request), [hostHeader]: host, 'x-forwarded-for': callerOf(request) }
-  const reply = await ask({ method, path, query, headers, body, cancellation })
+  const reply = await ask({ method, path, query, headers, body, cancellation, hangUp })
   const { [ownerHeader]: owner, ...others } = reply.headers
   if (reply.status !== 404 || owner) return { ...reply, headers: others }
   const reason = 'the leader does not accept cluster services; set cluster_services.enabled on all servers'

@@ -23,7 +23,7 @@ import { checkTable, expiredAs } from './tables.ts'
 import { targetOf } from './targets.ts'
 import type { Receipt } from '../../ports/stamp.ts'
 
-const ownerApi = { services, checks, replayRemoval }
+const ownerApi = { services, checks, replayChange }
 export type OwnerApi = typeof ownerApi
 
 /** Only agents can set this header. In a registration it holds the address of the instance's host, and otherwise `-`. */
@@ -47,12 +47,12 @@ export interface LeaderParts extends Pick<Rules, 'isStarting'> {
 export function leaderHandlers(parts: LeaderParts): readonly BoundRoute[] {
   return ownerRoutes.map((route) => {
     const run = route.handler(ownerApi)
-    return [route, (call) => answer(parts, run, call), route.replay && replayRemoval.bind(undefined, parts)]
+    return [route, (call) => answer(parts, run, call), route.replay && replayChange.bind(undefined, parts)]
   })
 }
 
 /** After a conflict, the handler tries again without a receipt. */
-function replayRemoval(_context: unknown, _call: Call, { result }: Receipt): ApiReply {
+function replayChange(_context: unknown, _call: Call, { result }: Receipt): ApiReply {
   if ('refused' in result || !result.done) throw failure('raft.outcome-unknown')
   return emptyReply
 }
@@ -115,6 +115,7 @@ async function runAsOwner(
         { self: { nodeName, datacenter: registry.datacenter }, local, clock },
         { ...call, rest },
       )
+      if (reply.status === 200) await local.leaveReceipt()
       return local.appliedIndex === undefined ? reply : { ...reply, appliedIndex: local.appliedIndex }
     } catch (error) {
       if (!(error instanceof OwnerChangedError)) throw error

@@ -15,6 +15,7 @@ import type {
 } from '../../ports/local-services.ts'
 import type { Registry } from '../../ports/registry.ts'
 import { onChange } from '../../server/leader/passes.ts'
+import { emptyCommand } from '../../state/commands/command.ts'
 import type { CheckRecord, CheckStatus, Command, ServiceData } from '../../state/index.ts'
 import type { Coordinator } from './checks/coordinator.ts'
 import type { Heartbeats } from './checks/heartbeats.ts'
@@ -222,6 +223,12 @@ export class ClusterOwner implements ServiceOwner {
   runCheck(id: string): Promise<RunResult | undefined> {
     const check = checkOf(this.#view, id)
     return check ? this.#parts.leading().coordinator.requestRun(check) : Promise.resolve(undefined)
+  }
+
+  /** A retry that changed nothing needs an entry too, or its first attempt could still undo a later write. */
+  async leaveReceipt(): Promise<void> {
+    if (this.appliedIndex === undefined && this.#parts.stamping?.guard?.needsEntry)
+      await this.#write(emptyCommand)
   }
 
   async #write(command: Command, { isStamped = true } = {}): Promise<void> {

@@ -24,17 +24,15 @@ export const ownerRoutes: readonly FeatureRoute<OwnerApi, OwnerContext>[] = shar
   },
   [
     ...owner.stamped(
-      (api) => api.replayRemoval,
+      (api) => api.replayChange,
       [
         owner.put(`${ownerPrefix}service/deregister/`, (api) => api.services.deregister),
         owner.put(`${ownerPrefix}check/deregister/`, (api) => api.checks.deregister),
+        owner.put(`${ownerPrefix}service/register`, (api) => api.services.register),
+        owner.put(`${ownerPrefix}service/maintenance/`, (api) => api.services.setMaintenance),
+        owner.put(`${ownerPrefix}check/register`, (api) => api.checks.register),
       ],
     ),
-    ...sharing({ retry: 'after-loss' }, [
-      owner.put(`${ownerPrefix}service/register`, (api) => api.services.register),
-      owner.put(`${ownerPrefix}service/maintenance/`, (api) => api.services.setMaintenance),
-      owner.put(`${ownerPrefix}check/register`, (api) => api.checks.register),
-    ]),
     // Like the renewal of a session, a heartbeat must not wait for a silent leader.
     ...sharing({ retry: 'always' }, [
       owner.put(`${ownerPrefix}check/pass/`, (api) => api.checks.pass),

@@ -163,7 +163,7 @@ export async function removeOverride(context: RegistryContext, call: Call): Prom
   }
   const commands = inPortions(found.map((record) => ({ ...targetOf(record), remove })))
   const last = commands.at(-1)
-  if (!last) return removeNothing(context, call.request, changeOverrides([]))
+  if (!last) return removeNothing(context, call.request)
   for (const command of commands.slice(0, -1)) await registry.write(command, call.rights.author)
   return write(context, call.request, last, call.rights.author)
 }

@@ -20,9 +20,9 @@ export const peeringRoutes: readonly FeatureRoute<typeof handlers, PeeringContex
     get('/v1/peerings', (api) => api.listPeerings, reading),
     get('/v1/peering/', (api) => api.readPeering, reading),
     get('/v1/imported-services', (api) => api.listImported, { permission: 'by-record' }),
-    put('/v1/peering/', (api) => api.setLists, { retry: 'after-loss' }),
-    del('/v1/peering/', (api) => api.deletePeering, { retry: 'after-loss' }),
-    post('/v1/peering/token', (api) => api.createToken, { retry: 'after-loss' }),
+    put('/v1/peering/', (api) => api.setLists, { retry: 'never' }),
+    del('/v1/peering/', (api) => api.deletePeering, { retry: 'never' }),
+    post('/v1/peering/token', (api) => api.createToken, { retry: 'never' }),
     post('/v1/peering/establish', (api) => api.establish, { retry: 'never' }),
   ],
 )

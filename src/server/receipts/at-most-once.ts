@@ -10,16 +10,15 @@
  * a position, the *floor*. So if a stamp is not below the floor, has no receipt and is not pending, the write
  * has not run. Below the floor nobody can tell, and it is refused. See DESIGN.md.
  */
-import { hash } from 'node:crypto'
-import { withNamespacePrefix } from '../../base/rules/namespace.ts'
+import { receiptKeyOf } from '../../agent/link/index.ts'
 import { failure, isFailure } from '../../base/failure.ts'
 import { floorLevel } from '../../base/format-level.ts'
 import { TransientMap } from '../../base/transient-map.ts'
 import { isInDoubt, replyOf, type ApiReply } from '../../ports/request.ts'
 import { retryPolicyOf, type ClassifiedHandler, type ClassifiedRequest } from '../../ports/route.ts'
-import type { Commit, Stamp, StampGuard } from '../../ports/stamp.ts'
+import type { Append, Commit, Stamp, StampGuard } from '../../ports/stamp.ts'
 import type { RaftServer } from '../../raft/index.ts'
-import { stampKeyBytes, type StateReader } from '../../state/index.ts'
+import type { StateReader } from '../../state/index.ts'
 import type { Receipts } from './receipts.ts'
 
 export interface StampParts {
@@ -37,14 +36,6 @@ export function commitOf({ raft, state }: StampParts): Commit | undefined {
 const stampedCluster = (state: StampParts['state']): string | undefined =>
   state.formatLevel >= floorLevel ? state.metadata('cluster-id') : undefined
 
-/** A receipt answers only the same endpoint and token, and the log does not reveal the ID that obtains it. */
-const keyOf = ({ method, namespace, path, headers }: ClassifiedRequest, { id }: Stamp): string =>
-  hash(
-    'sha256',
-    `${id} ${method} ${withNamespacePrefix(namespace, path)} ${headers['x-consul-token']}`,
-    'binary',
-  ).slice(0, stampKeyBytes)
-
 export class AtMostOnce {
   readonly #parts: StampParts
   readonly #receipts: Receipts
@@ -54,6 +45,8 @@ export class AtMostOnce {
   #term = 0
   /** The stamped entries of that term that are not applied yet, by key. */
   #pending = new TransientMap<string, Promise<unknown>>()
+  /** The stamps that withdraw other writes, while their own handlers run. */
+  readonly #withdrawing = new Set<Stamp>()
 
   constructor(next: ClassifiedHandler, parts: StampParts & { readonly receipts: Receipts }, holdMs: number) {
     this.#parts = parts
@@ -71,7 +64,7 @@ export class AtMostOnce {
     if (retryPolicyOf(request) !== 'stamped') return replyOf(failure('raft.stamp-refused'))
     const hasAllReceipts = this.#parts.raft.status().term === this.#term || (await this.#enterTerm())
     if (!hasAllReceipts) return replyOf(failure('raft.no-leader'))
-    const key = keyOf(request, stamp)
+    const key = receiptKeyOf(request, stamp)
     if (this.#isKnown(key)) return this.#replay(request, key)
     // A first attempt just above the floor could be lost, and its retry a moment later be refused, with an
     // unknown outcome. So it must be in the newer half. Refusing it is harmless: the agent renews the stamp.
@@ -83,7 +76,7 @@ export class AtMostOnce {
     let appliedIndex: number | undefined
     // The handler proposes its command through this, so that the stamp is checked again at the last moment.
     const guard: StampGuard = {
-      isRetry: stamp.isRetry,
+      needsEntry: stamp.isRetry || stamp.withdrawn.length > 0,
       propose: async (append) => {
         // The handler tries again after a conflict. Its receipt already excludes all other attempts.
         if (appliedIndex !== undefined) return append()
@@ -92,12 +85,35 @@ export class AtMostOnce {
         return applied
       },
     }
-    const reply = await this.#next({ ...request, guard })
+    const guarded = { ...request, guard }
+    const reply = await (stamp.withdrawn.length > 0
+      ? this.#afterWithdrawn(guarded, stamp)
+      : this.#next(guarded))
     if (appliedIndex !== undefined)
       return { ...reply, appliedIndex: reply.appliedIndex ?? appliedIndex, hasReceipt: true }
     // This attempt has no receipt. Another may have overtaken it while its handler waited, and then that
     // result counts. But after a reply in doubt, the pending entry may be this attempt's own.
     return this.#isKnown(key) && !isInDoubt(reply) ? this.#replay(request, key) : reply
+  }
+
+  /**
+   * A handler may decide by the state that it finds, for example that there is nothing to remove. So a
+   * withdrawn write must be applied before it looks, or never.
+   */
+  async #afterWithdrawn(request: ClassifiedRequest, stamp: Stamp): Promise<ApiReply> {
+    this.#withdrawing.add(stamp)
+    try {
+      await Promise.allSettled(stamp.withdrawn.flatMap((key) => this.#pending.get(key) ?? []))
+      return await this.#next(request)
+    } finally {
+      this.#withdrawing.delete(stamp)
+    }
+  }
+
+  #isBeingWithdrawn(key: string): boolean {
+    return (
+      this.#withdrawing.size > 0 && [...this.#withdrawing].some(({ withdrawn }) => withdrawn.includes(key))
+    )
   }
 
   /**
@@ -133,15 +149,23 @@ export class AtMostOnce {
    * another attempt may have run, and its receipt may even have been evicted. So the checks are repeated, and
    * nothing may wait between them and the proposal.
    */
-  #propose<T>({ position }: Stamp, key: string, append: (key: string) => Promise<T>): Promise<T> {
+  #propose<T>({ position, withdrawn }: Stamp, key: string, append: Append<T>): Promise<T> {
     const { raft } = this.#parts
     const { term, lastIndex } = raft.status()
     if (term !== this.#term) throw failure('raft.not-leader')
     // With a position beyond the log, the entry would lie below its own stamp. Its receipt could then be
     // evicted while the stamp is still accepted.
     const isCoveredByReceipts = position >= this.#receipts.floor && position <= lastIndex
-    if (!isCoveredByReceipts || this.#isKnown(key)) throw failure('raft.stamp-refused')
-    const [pending, proposal] = [this.#pending, append(key)]
+    if (!isCoveredByReceipts || this.#isKnown(key) || this.#isBeingWithdrawn(key))
+      throw failure('raft.stamp-refused')
+    for (const other of withdrawn)
+      if (!this.#isKnown(other)) void this.#keepPending(other, append(other, 'empty'))
+    return this.#keepPending(key, append(key))
+  }
+
+  #keepPending<T>(key: string, proposal: Promise<T>): Promise<T> {
+    const { raft } = this.#parts
+    const pending = this.#pending
     const forget = (): void => pending.delete(key)
     pending.set(key, proposal)
     proposal.then(forget, (error: unknown) => {

@@ -6,13 +6,8 @@
  * results are true or false, and take one byte. Others have *details*, with a budget of their own.
  */
 import type { Receipt } from '../../ports/stamp.ts'
-import {
-  keyBytes,
-  recordBytes,
-  stampKeyBytes,
-  type CommandResult,
-  type EntryStamp,
-} from '../../state/index.ts'
+import { stampKeyBytes } from '../../base/rules/stamp-key.ts'
+import { keyBytes, recordBytes, type CommandResult, type EntryStamp } from '../../state/index.ts'
 
 /** The entry exists, but what its reply needs was too large or has been evicted. */
 export type PartialReceipt = Pick<Receipt, 'position'>

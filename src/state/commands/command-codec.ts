@@ -1,4 +1,5 @@
 import { Packr, RESERVE_START_SPACE } from 'msgpackr'
+import { stampKeyBytes } from '../../base/rules/stamp-key.ts'
 import type { Author } from '../author.ts'
 import { Schema } from '../schema/schema.ts'
 import type { Command, RegisterCommand } from './command.ts'
@@ -25,7 +26,6 @@ type AgentRegistrationBody = [keepsTags: boolean, registration: RegistrationRow 
 
 const timeBytes = 5
 const authorStart = timeBytes + 3
-export const stampKeyBytes = 16
 const recordIdStart = stampKeyBytes + 2
 /** The longest ID is the name of an auth method, with 128 characters. */
 const recordIdBytesMax = 200

@@ -168,6 +168,9 @@ export interface EndLockDelaysCommand {
   readonly delays: readonly Pick<LockDelay, 'key' | 'since'>[]
 }
 
+/** Changes nothing, and always succeeds. Its entry leaves a receipt. */
+export const emptyCommand: EndLockDelaysCommand = { type: 'end-lock-delays', delays: [] }
+
 /** Writes the key if the session can acquire or release its lock. */
 export interface KvLockCommand {
   readonly type: 'kv-lock' | 'kv-unlock'

@@ -82,7 +82,7 @@ test.each([
   },
 )
 
-test.each(['PUT /v1/kv/a', 'PUT /v1/snapshot'])(
+test.each(['PUT /v1/kv/a?dc=west', 'PUT /v1/snapshot'])(
   '%s without a stamp keeps waiting when its agent moves',
   async (line) => {
     const { asked, send, timeOf } = await cluster('silent', { hasStamps: false })

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { LinkLost } from '../../../src/agent/link/index.ts'
 import { codeOf } from '../../../src/base/error-code.ts'
 import { failure } from '../../../src/base/failure.ts'
-import { apiRequest, isInDoubt, replyOf, type ApiReply } from '../../../src/ports/request.ts'
+import { apiRequest, replyOf, type ApiReply } from '../../../src/ports/request.ts'
 import type { Commit, Stamp } from '../../../src/ports/stamp.ts'
 import { clientAgent, done } from './client-agent.ts'
 
@@ -32,7 +32,9 @@ async function lostWrite(known: readonly (Commit | undefined)[], later: ApiReply
 test('a write is stamped with the latest commit, and retried with the same stamp', async () => {
   const { reply, stamps } = await lostWrite(commits, { ...done, hasReceipt: true })
   expect(reply.status).toBe(200)
-  expect(stamps).toEqual([false, true].map((isRetry) => ({ ...commits[1], id: stamps[0]?.id, isRetry })))
+  expect(stamps).toEqual(
+    [false, true].map((isRetry) => ({ ...commits[1], id: stamps[0]?.id, isRetry, withdrawn: [] })),
+  )
 })
 
 test.each([
@@ -46,7 +48,15 @@ test.each([
   expect(new Set(stamps.map((stamp) => stamp?.id)).size).toBe(1)
 })
 
-test('a write is sent only once when the servers have stopped offering stamps', async () => {
-  const { reply, stamps } = await lostWrite([...commits, undefined], done)
-  expect([isInDoubt(reply), stamps]).toEqual([true, [undefined]])
+test('the first write of an agent fetches a position, and then has a stamp like any other', async () => {
+  const stamps: (Stamp | undefined)[] = []
+  const { handle } = clientAgent({
+    servers: ['s1'],
+    async ask(_, { stamp }) {
+      stamps.push(stamp)
+      return { ...(stamp?.cluster ? done : replyOf(failure('raft.stamp-refused'))), commit: commits[0] }
+    },
+  })
+  expect((await handle(apiRequest('PUT', '/v1/kv/a'))).status).toBe(200)
+  expect(stamps.map((stamp) => stamp?.cluster)).toEqual(['', 'ours'])
 })

@@ -1,8 +1,9 @@
 import { expect, test } from 'vitest'
-import { Attempts, LinkLost } from '../../../src/agent/link/index.ts'
+import { Attempts, LinkLost, receiptKeyOf, Stamps } from '../../../src/agent/link/index.ts'
 import { codeOf } from '../../../src/base/error-code.ts'
 import { failure } from '../../../src/base/failure.ts'
 import { apiRequest, replyOf, type ApiReply, type ApiRequest } from '../../../src/ports/request.ts'
+import type { Stamp } from '../../../src/ports/stamp.ts'
 import { classify } from '../../support/routes.ts'
 import { settle } from '../../support/settle.ts'
 
@@ -12,8 +13,8 @@ const logged = { ...plain, hasReceipt: true }
 const refused = { ...replyOf(failure('raft.stamp-refused')), commit: { ...commit, position: 9 } }
 const lost = new LinkLost('s1', { unsent: false })
 
-function hop(request = apiRequest('PUT', '/v1/kv/a')) {
-  const attempts = new Attempts(classify(request), commit)
+function hop(request = apiRequest('PUT', '/v1/kv/a'), stamps = new Stamps(() => commit)) {
+  const attempts = new Attempts(classify(request), stamps)
   const sent: (PromiseWithResolvers<ApiReply> & ApiRequest)[] = []
   const leaves = new Set<() => void>()
   const send = () =>
@@ -48,7 +49,9 @@ test.each([
   { line: 'GET /v1/kv/a', leaves: true, survives: true },
   { line: 'PUT /v1/session/renew/a', leaves: true, survives: true },
   { line: 'PUT /v1/kv/a', leaves: true, survives: true },
-  { line: 'PUT /v1/snapshot', leaves: false, survives: true },
+  { line: 'PUT /v1/snapshot', leaves: false, survives: false },
+  { line: 'DELETE /v1/peering/a', leaves: false, survives: false },
+  { line: 'PUT /v1/internal/conditions', leaves: false, survives: true },
   { line: 'PUT /v1/event/fire/a', leaves: false, survives: false },
   { line: 'PUT /v1/unknown', leaves: false, survives: false },
 ])('$line leaves on suspicion: $leaves, and survives a loss: $survives', async ({ line, ...expected }) => {
@@ -56,7 +59,7 @@ test.each([
   expect({ leaves: await suspect(), survives: attempts.survives(lost) }).toEqual(expected)
 })
 
-test('without a commit to stamp it with, a write is not repeated, but a transaction that only reads is', () => {
+test('without a stamp, a write is not repeated, but a transaction that only reads is', () => {
   const survives = ['set', 'get'].map((Verb) =>
     new Attempts(classify(apiRequest('PUT', '/v1/txn', [{ KV: { Verb, Key: 'a' } }])), undefined).survives(
       lost,
@@ -127,7 +130,7 @@ test('an expired stamp is renewed twice while no attempt is in doubt, and then d
 test('only the agent that made a stamp may renew it', async () => {
   const { sent, finish } = hop({
     ...apiRequest('PUT', '/v1/kv/a'),
-    stamp: { ...commit, id: 'a', isRetry: false },
+    stamp: { ...commit, id: 'a', isRetry: false, withdrawn: [] },
   })
   const reply = finish()
   sent[0]?.resolve(refused)
@@ -228,7 +231,7 @@ test('the caller chooses the next server after one without a leader, and the sta
 })
 
 test('a retry of the previous hop stays a retry', () => {
-  const stamp = { ...commit, id: 'a', isRetry: true }
+  const stamp = { ...commit, id: 'a', isRetry: true, withdrawn: [] }
   const { sent, finish } = hop({ ...apiRequest('PUT', '/v1/kv/a'), stamp })
   void finish()
   expect(sent[0]?.stamp).toEqual(stamp)
@@ -283,4 +286,19 @@ test.each([
   const reply = finish()
   sent[1]?.resolve(plain)
   expect(codeOf(await reply)).toBe(code)
+})
+
+test('a write in doubt is withdrawn by each later one, until one of them has a receipt', async () => {
+  const stamps = new Stamps(() => commit)
+  const write = async (reply: ApiReply) => {
+    const { sent, finish } = hop(undefined, stamps)
+    const ended = finish()
+    sent[0]?.resolve(reply)
+    await ended
+    return sent[0] as ApiRequest & { stamp: Stamp }
+  }
+  const inDoubt = await write(replyOf(failure('link.timeout', { seconds: 60 })))
+  const key = receiptKeyOf(inDoubt, inDoubt.stamp)
+  const later = [await write({ ...plain, status: 403 }), await write(logged), await write(logged)]
+  expect(later.map(({ stamp }) => stamp.withdrawn)).toEqual([[key], [key], []])
 })

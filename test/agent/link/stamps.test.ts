@@ -5,7 +5,7 @@ import { silentLogger as log } from '../../../src/base/logger.ts'
 import { apiRequest, type ApiRequest } from '../../../src/ports/request.ts'
 import { plainText } from '../../../src/rpc/credentials.ts'
 
-const stamp = { id: 'a', cluster: 'ours', position: 2 ** 40, isRetry: true }
+const stamp = { id: 'a', cluster: 'ours', position: 2 ** 40, isRetry: true, withdrawn: [] }
 const write = apiRequest('PUT', '/v1/kv/a')
 
 async function connect(server: Server) {

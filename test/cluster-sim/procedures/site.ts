@@ -77,7 +77,7 @@ export class Agent {
     return this
   }
 
-  ask(method: string, path: string, body?: string | Buffer): Promise<Reply> {
+  ask(method: string, path: string, body?: string | Buffer, timeoutMs = 30_000): Promise<Reply> {
     const host = this.machine.address
     return send(
       {
@@ -86,7 +86,7 @@ export class Agent {
         localAddress: host,
         method,
         path: `/v1/${path}`,
-        signal: AbortSignal.timeout(30_000),
+        signal: AbortSignal.timeout(timeoutMs),
       },
       body,
     )

@@ -5,6 +5,7 @@ export const promises = {
   'no-crash': 'No agent crashes, logs a stack trace, or spins.',
   durable: 'A default read has every acknowledged write.',
   once: 'A write takes effect at most once, and a refused one never.',
+  ordered: 'A write that was abandoned, or has failed, never undoes a later one through the same agent.',
   linearizable:
     'One order of all calls explains the results of keys, transactions and locks, and keeps each lock delay.',
   fresh: 'An answer is as fresh as it claims, and as the manual promises.',

@@ -39,8 +39,9 @@ export class Keys {
 
   /** Resolves while these writes are still on their way, so that a fault can hit them anywhere. */
   startWrites(): Promise<void> {
-    const { cluster, settings, world, creations, removals, store } = this.#run
-    for (const host of cluster.hosts) void Promise.all([this.create(host), creations.create(host)])
+    const { cluster, settings, world, creations, impatient, removals, store } = this.#run
+    for (const host of cluster.hosts)
+      void Promise.all([this.create(host), creations.create(host), impatient.write(host)])
     for (const server of cluster.servers) void removals.replace(server)
     store.work(this.#dice.some(cluster.hosts, 3))
     return world.sleep(Math.random() * (1 + 6 * settings.latencyMs))

@@ -312,3 +312,53 @@ test('the retry of an abandoned proposal waits for its entry, and adds no second
   await settle()
   expect(leader.lastIndex).toBe(before + 1)
 })
+
+const drain = { Node: 'n', Maintenance: 'deployment' }
+const node = (Address: string) => ({ Node: 'n', Address })
+
+test.each([
+  ['PUT /v1/kv/a', 'blue', 'PUT /v1/kv/a', 'green', '/v1/kv/a?raw', 'green'],
+  [
+    'PUT /v1/catalog/override',
+    drain,
+    'DELETE /v1/catalog/override?node=n',
+    '',
+    '/v1/catalog/overrides',
+    '[]',
+  ],
+  [
+    'PUT /v1/catalog/register',
+    node('10.0.0.2'),
+    'PUT /v1/catalog/register',
+    node('10.0.0.1'),
+    '/v1/catalog/nodes',
+    '"10.0.0.1"',
+  ],
+])('a withdrawn %s never follows the next write', async (line, body, nextLine, nextBody, read, expected) => {
+  for (const arrival of ['pending', 'meanwhile', 'afterwards', 'at the next leader']) {
+    const leader = new Leader()
+    await leader.stamp('PUT /v1/catalog/register', node('10.0.0.1')).first()
+    const late = leader.stamp(line, body)
+    leader.isSlow = true
+    const replies = arrival === 'pending' ? [late.first()] : []
+    await settle()
+    replies.push(leader.stamp(nextLine, nextBody).deliver({ withdrawn: [late.key] }))
+    if (arrival === 'meanwhile') replies.push(late.first())
+    await settle()
+    leader.isSlow = false
+    leader.commit()
+    await Promise.all(replies)
+    if (arrival === 'at the next leader') leader.term++
+    await late.first()
+    const { text } = await ask(leader.world.api, `GET ${read}`, { headers: { 'x-consul-token': management } })
+    expect(text, arrival).toContain(expected)
+  }
+})
+
+test('a refused write withdraws nothing, so that strangers cannot fill the log', async () => {
+  const leader = new Leader()
+  const before = leader.lastIndex
+  const withdrawn = [leader.stamp(create).key]
+  expect((await leader.stamp(create, '', 'unknown').deliver({ withdrawn })).status).toBe(403)
+  expect(leader.lastIndex).toBe(before)
+})

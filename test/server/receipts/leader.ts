@@ -1,5 +1,7 @@
 /** A leader with ACLs and the real write path, on a log that commits when the test says so. */
 import { Stores } from '../../../src/state/namespaces/stores.ts'
+import { receiptKeyOf } from '../../../src/agent/link/index.ts'
+import { apiRequest } from '../../../src/ports/request.ts'
 import { failure } from '../../../src/base/failure.ts'
 import { newestLevel } from '../../../src/base/format-level.ts'
 import { silentMetrics } from '../../../src/base/metrics.ts'
@@ -98,13 +100,21 @@ export class Leader {
 
   /** Stamps a write now. Its attempts can be delivered in any order. */
   stamp(line: string, body: object | string = '', secret = management) {
-    const stamp = { id: `id-${++this.#stamps}`, cluster: 'ours', position: this.world.registry.index }
+    const stamp = {
+      id: `id-${++this.#stamps}`,
+      cluster: 'ours',
+      position: this.world.registry.index,
+      withdrawn: [],
+    }
     const deliver = (changes: Partial<Stamp>, token = secret, target = line) =>
       ask((request) => this.handle({ ...request, stamp: { ...stamp, isRetry: false, ...changes } }), target, {
         body,
         headers: { 'x-consul-token': token },
       })
-    return { deliver, first: () => deliver({}), retry: () => deliver({ isRetry: true }) }
+    const [method = '', path = ''] = line.split(' ')
+    const request = { ...apiRequest(method, path), headers: { 'x-consul-token': secret } }
+    const key = receiptKeyOf(request, { ...stamp, isRetry: false })
+    return { key, deliver, first: () => deliver({}), retry: () => deliver({ isRetry: true }) }
   }
 
   async fill(count: number): Promise<void> {

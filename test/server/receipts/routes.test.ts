@@ -12,8 +12,22 @@ test('every write that servers handle declares whether agents may retry it', () 
   expect(writes.filter(({ retry }) => retry === undefined).map(nameOf)).toEqual([])
 })
 
-test('a restore is not sent again on suspicion, and OIDC logins are not stamped', () => {
-  expect(routes.find({ method: 'PUT', path: '/v1/snapshot' })?.retry).toBe('after-loss')
+test('only the status reports of agents can run twice after a lost connection', () => {
+  expect(
+    routes.all
+      .filter(({ retry }) => retry === 'after-loss')
+      .map(nameOf)
+      .toSorted(),
+  ).toEqual([
+    'PUT /v1/internal/acl/usage',
+    'PUT /v1/internal/cluster-services/presence',
+    'PUT /v1/internal/cluster-services/results',
+    'PUT /v1/internal/conditions',
+    'PUT /v1/internal/consumers/',
+  ])
+})
+
+test('OIDC logins are not stamped, because the identity provider accepts a code only once', () => {
   expect(routes.find({ method: 'POST', path: '/v1/acl/oidc/callback' })?.retry).toBe('never')
 })
 

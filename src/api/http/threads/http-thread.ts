@@ -123,6 +123,8 @@ export class HttpThread {
         return void this.#answerBarrier(message.id)
       case 'release':
         return this.#leases?.release(message.slot)
+      case 'hang-up':
+        return this.#requests.hangUp(message.id)
       case 'cancel':
         return this.#requests.cancel(message.id)
       case 'closed':

@@ -53,7 +53,7 @@ export type ToMain =
   | StreamMessage
   | LogMessage
   | { readonly type: 'ready' | 'stopped' | 'closes-reported' }
-  | { readonly type: 'cancel' | 'barrier'; readonly id: number }
+  | { readonly type: 'cancel' | 'hang-up' | 'barrier'; readonly id: number }
   | { readonly type: 'closed'; readonly connection: number }
   | ({ readonly type: 'repeated'; readonly slot: number } & Repeat)
   | { readonly type: 'release'; readonly slot: number }

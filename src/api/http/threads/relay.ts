@@ -2,6 +2,7 @@
 import type { Socket } from 'node:net'
 import type { Fields, Logger } from '../../../base/logger.ts'
 import type { ApiReply, ApiRequest, Caller } from '../../../ports/request.ts'
+import { isWriteMethod } from '../../../ports/route.ts'
 import type { Audit } from '../audit.ts'
 import type { Sender } from './channel.ts'
 import type { Grant, LogMethod, ReplyMessage, ToMain, ToThread } from './messages.ts'
@@ -29,7 +30,7 @@ export class Relay {
 
   /** With a `slot`, the request also asks for a lease. */
   ask(request: ApiRequest, slot?: number, onGrant?: OnGrant): Promise<ApiReply> {
-    const { method, namespace, path, query, headers, stream, cancellation } = request
+    const { method, namespace, path, query, headers, stream, cancellation, hangUp } = request
     const id = ++this.#lastId
     const [caller, hasStream] = [callerOf(request), stream !== undefined]
     if (stream) this.#streams.offer(id, stream)
@@ -38,6 +39,7 @@ export class Relay {
       request.body,
     )
     const forget = cancellation.onCancel(() => this.#main.send({ type: 'cancel', id }))
+    if (isWriteMethod(method)) hangUp?.onCancel(() => this.#main.send({ type: 'hang-up', id }))
     return new Promise((resolve) => {
       this.#replies.set(id, (message, body) => {
         const reply = { status: message.status, headers: message.headers, body }

@@ -3,7 +3,7 @@ import { Cancellation } from '../../../base/cancellation.ts'
 import { holdRequest, memoryOf } from '../../../base/system/held-requests.ts'
 import { keptBytesMax, RepeatableBody } from '../../../ports/repeatable-body.ts'
 import type { ApiReply } from '../../../ports/request.ts'
-import type { ClassifiedHandler, ClassifiedRequest } from '../../../ports/route.ts'
+import { isWriteMethod, type ClassifiedHandler, type ClassifiedRequest } from '../../../ports/route.ts'
 import { errorReply } from '../../replies.ts'
 import type { RouteIndex } from '../../routing/route-index.ts'
 import { scopeOf } from '../../routing/scope.ts'
@@ -23,7 +23,7 @@ export class Requests {
   readonly #parts: RequestParts
   readonly #streams: Streams
   /** The open requests, until their reply has been sent or their stream has ended. */
-  readonly #open = new Map<number, Cancellation>()
+  readonly #open = new Map<number, ClassifiedRequest>()
   #isClosed = false
 
   constructor(parts: RequestParts) {
@@ -33,7 +33,7 @@ export class Requests {
 
   answer(message: RequestMessage, body: Buffer): void {
     const request = this.#requestOf(message, body)
-    this.#open.set(message.id, request.cancellation)
+    this.#open.set(message.id, request)
     // Each thread limits only its own heap, and this one holds the requests of all.
     const held = holdRequest(memoryOf(message))
     if (held instanceof Error) return this.#reply(message, errorReply(held))
@@ -41,7 +41,12 @@ export class Requests {
   }
 
   cancel(id: number): void {
-    this.#open.get(id)?.cancel()
+    this.#open.get(id)?.cancellation.cancel()
+    this.hangUp(id)
+  }
+
+  hangUp(id: number): void {
+    this.#open.get(id)?.hangUp?.cancel()
   }
 
   receive(message: StreamMessage, bytes: Buffer): void {
@@ -53,7 +58,7 @@ export class Requests {
   /** The thread is gone, and its clients with it. */
   close(): void {
     this.#isClosed = true
-    for (const cancellation of this.#open.values()) cancellation.cancel()
+    for (const id of this.#open.keys()) this.cancel(id)
     this.#streams.close()
   }
 
@@ -69,6 +74,7 @@ export class Requests {
       headers,
       body,
       cancellation: new Cancellation(),
+      hangUp: isWriteMethod(method) ? new Cancellation() : undefined,
       caller,
       lease: slot === undefined ? undefined : this.#parts.leases?.open(slot),
     }

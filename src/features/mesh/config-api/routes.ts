@@ -25,7 +25,7 @@ export const entryRoutes: readonly FeatureRoute<typeof handlers, MeshContext>[] 
     // This endpoint can cause any config entry or intention to be deleted.
     put(consentPath, (api) => api.acceptPrimary, {
       permission: aclWrite,
-      retry: 'after-loss',
+      retry: 'never',
       exposes: ['/v1/config/'],
     }),
     // Not cached on client agents, because the response may contain private keys.

@@ -18,7 +18,7 @@ export const defaultPolicyHeader = 'X-Proconsul-Default-Intention-Policy'
 export const trustDomainHeader = 'X-Proconsul-Trust-Domain'
 
 export const intentionRoutes: readonly FeatureRoute<IntentionApi, MeshContext>[] = sharing(
-  { namespaces: 'default-only', permission: 'by-record' },
+  { namespaces: 'default-only', permission: 'by-record', subject: 'config' },
   [
     get('/v1/connect/intentions', (api) => api.listIntentions),
     get(matchPattern, (api) => api.matchIntentions, { isCopied: true }),

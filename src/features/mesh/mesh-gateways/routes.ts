@@ -25,7 +25,7 @@ export const meshGatewayRoutes: readonly FeatureRoute<typeof handlers, RegistryC
   put(modesPath, (api) => api.switchModesOn, {
     namespaces: 'default-only',
     permission: operatorWrite,
-    retry: 'after-loss',
+    retry: 'never',
     exposes: ['/v1/config'],
   }),
 ]

@@ -143,7 +143,7 @@ export async function removeSilence(
     throw badRequest(
       `${JSON.stringify(target.node)} is silenced as a whole host; remove that silence in the namespace default`,
     )
-  return removeNothing(context, call.request, changeTable(silenceTable, []))
+  return removeNothing(context, call.request)
 }
 
 /** Anyone who may put something into maintenance may also silence it. So may operators, who are on call for everything. */

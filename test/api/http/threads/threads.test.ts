@@ -130,6 +130,15 @@ test('a client that leaves cancels its query, and ends its stream', async () => 
   await ended.promise
 })
 
+test('a write learns that its client has closed its sending side, and is still answered', async () => {
+  const world = await threadWorld(async ({ hangUp, cancellation }) => {
+    await new Promise<void>((resolve) => hangUp?.onCancel(resolve))
+    return reply(`hung up: ${hangUp?.cancelled}, cancelled: ${cancellation.cancelled}`)
+  })
+  const socket = (await dial(world)).end('PUT /v1/kv/a HTTP/1.1\r\nHost: a\r\n\r\n')
+  expect(await text(socket)).toContain('hung up: true, cancelled: false')
+})
+
 test('the limit for each client counts the connections of all threads', async () => {
   const world = await threadWorld(waiting, { count: 2, clients: new ClientConnections(() => 2) })
   const { socket } = await blockingQuery(world)

@@ -7,6 +7,7 @@ export interface Stamp {
   'cluster'?: (string);
   'position'?: (number | string | Long);
   'isRetry'?: (boolean);
+  'withdrawn'?: (string)[];
 }
 
 export interface Stamp__Output {
@@ -14,4 +15,5 @@ export interface Stamp__Output {
   'cluster'?: (string);
   'position'?: (number);
   'isRetry'?: (boolean);
+  'withdrawn'?: (string)[];
 }
