@@ -26,7 +26,7 @@ export interface GrantedPolicy {
 }
 
 interface PolicyContext {
-  readonly access: AccessReader
+  readonly access: Pick<AccessReader, 'one'>
   /** Only policies and identities that are valid in this datacenter count. */
   readonly datacenter: string
 }

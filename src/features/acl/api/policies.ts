@@ -26,7 +26,7 @@ import { withWarnings } from '../../../api/replies.ts'
 import type { Call } from '../../../api/call.ts'
 import { read } from '../../../api/reading/registry-context.ts'
 import { visibleToAll } from '../../../api/reading/visibility.ts'
-import type { Stamping } from '../../../ports/stamp.ts'
+import { refuseLockout } from './last-manager.ts'
 
 export function listPolicies(context: AclContext, call: Call): Promise<ApiReply> {
   return read(context, call, {
@@ -75,7 +75,7 @@ export const updatePolicy = inPrimary((context, { request, rest }) => {
 
 type Body = ReturnType<typeof readPolicyBody>
 
-async function savePolicy(context: AclContext, request: Stamping, body: Body): Promise<ApiReply> {
+async function savePolicy(context: AclContext, request: Call['request'], body: Body): Promise<ApiReply> {
   const { registry } = context
   const { name, description, rules, datacenters } = body
   const existing = body.id === '' ? undefined : registry.state.access.one('policies', body.id).run().value
@@ -87,6 +87,7 @@ async function savePolicy(context: AclContext, request: Stamping, body: Body): P
   const id = existing?.id ?? registry.newId()
   const hash = registry.hashOf(JSON.stringify([name, description, rules, datacenters]))
   const data = { id, name, description, rules, datacenters, hash }
+  if (existing) refuseLockout(context, request, { kind: 'policies', id, data })
   const reply = await save(context, request, { kind: 'policies', id, data, existing }, policyJson)
   return withWarnings(reply, [...warnings, ...(await warningsForPolicy(context, data))])
 }
@@ -143,5 +144,6 @@ export const deletePolicy = inPrimary(async (context, { request, rest }) => {
   if (!policy) throw cannotDelete('policy')
   const builtIn = builtInPolicies.find(({ id }) => id === policy.id)
   if (builtIn) throw refusal(`Delete operation not permitted on the builtin ${builtIn.name} policy`)
+  refuseLockout(context, request, { kind: 'policies', id: policy.id })
   return remove(context, request, 'policies', policy.id)
 })

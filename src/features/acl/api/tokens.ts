@@ -23,6 +23,7 @@ import {
   save,
   type AclContext,
 } from './context.ts'
+import { refuseLockout } from './last-manager.ts'
 import { nameOf, withNames } from './names.ts'
 import { changedToken, isExpired, newToken } from './token-data.ts'
 import { expandedToken } from './token-expanded.ts'
@@ -171,7 +172,9 @@ export async function writeToken(context: AclContext, call: Call): Promise<ApiRe
     throw verb ? failure('access.unknown-token') : refusal(`Cannot find token ${JSON.stringify(id)}`)
   }
   if (verb) return saveToken(context, call.request, copyOf(context, token, body.Description))
-  return saveToken(context, call.request, changedToken(body, token, registry), token)
+  const data = changedToken(body, token, registry)
+  refuseLockout(context, call.request, { kind: 'tokens', id, data })
+  return saveToken(context, call.request, data, token)
 }
 
 function copyOf({ registry }: AclContext, token: TokenRecord, description: string): TokenData {
