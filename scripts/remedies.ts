@@ -76,6 +76,8 @@ export const remedies: Readonly<Record<FailureCode, string>> = {
     'The agent has `strict_namespaces`. Name the namespace, or use its port in `namespace_listeners`.',
   'namespace.not-served':
     'This port serves one namespace. Leave the other name out, or use a port that serves it.',
+  'namespace.changed':
+    'Nothing was changed. Read the namespace again, and decide whether your change still applies.',
   'namespace.not-empty':
     'Nothing was changed. Repeat the request with `?force` or `-force` if the data may be lost.',
   'namespace.production':

@@ -190,6 +190,7 @@ export const failures = {
   'namespace.unsupported': { status: 400, say: (d: { reason: string }) => d.reason },
   'namespace.required': { status: 400, say: (d: { reason: string }) => d.reason },
   'namespace.not-served': { status: 400, say: (d: { reason: string }) => d.reason },
+  'namespace.changed': { status: 409, say: (d: { reason: string }) => d.reason },
   'namespace.not-empty': { status: 409, say: (d: { reason: string }) => d.reason },
   'namespace.production': { status: 409, say: (d: { reason: string }) => d.reason },
   'limits.state-quota': { status: 507, say: (d: { reason: string }) => `state quota exceeded: ${d.reason}` },

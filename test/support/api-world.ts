@@ -141,6 +141,7 @@ export function registryWorld(
           namespaces: registry.namespaces,
           members: () => [],
           takersOf: () => [],
+          peersOf: () => [],
         }),
       overrideHandlers,
       peerReadHandlers(registry.namespaces),

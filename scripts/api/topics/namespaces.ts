@@ -10,6 +10,13 @@ const usage = model('NamespaceUsage', 'What a namespace holds. A change of it en
   Instances: integer('The number of instances.'),
   Sessions: integer('The number of sessions.'),
   Nodes: integer('The number of nodes.'),
+  'Peers?': list(
+    object({
+      Name: 'The namespace or peer at its other end.',
+      Takes: flag('It takes services from this namespace.'),
+    }),
+    'Its peerings, if it has any. Not in the list of all namespaces.',
+  ),
 })
 
 const noLinks = list(freeForm(), 'Must be empty.')
@@ -36,6 +43,10 @@ const body = model(
   optional(writable(namespace, 'Usage'), 'Name'),
 )
 const writing = { body, returns: namespace, headers: warnings }
+const cas = {
+  'cas?': integer('Writes only if this is its `ModifyIndex`. With 0, only if it does not exist.'),
+}
+const conflict = { 409: '`cas` does not match.' }
 const parameters = { name: "The namespace's name." }
 const replies = { 404: 'There is no such namespace.' }
 
@@ -47,13 +58,15 @@ export const namespaces: Topic = {
   operations: [
     operation('createNamespace', 'PUT /v1/namespace', 'Create a namespace', {
       ...writing,
-      details: 'An existing one is updated.',
+      details: 'Without `cas=0`, an existing one is updated.',
+      parameters: cas,
+      replies: conflict,
       examples: [{ body: { Name: 'dev', Description: 'Development' } }],
     }),
     operation('updateNamespace', 'PUT /v1/namespace/{name}', 'Update a namespace', {
       ...writing,
-      parameters,
-      replies,
+      parameters: { ...parameters, ...cas },
+      replies: { ...replies, ...conflict },
       examples: [{ target: '/v1/namespace/dev', body: { Name: 'dev', MaxBytes: 16_777_216 } }],
     }),
     operation('readNamespace', 'GET /v1/namespace/{name}', 'Read a namespace', {

@@ -4,6 +4,11 @@ import { Endpoints } from './endpoints.ts'
 import type { ReadOptions, RequestOptions } from './options.ts'
 import type { Read } from './read.ts'
 
+export interface NamespaceWriteOptions extends RequestOptions {
+  /** Fails unless this is its `ModifyIndex`. With 0, fails if it exists. */
+  readonly cas?: number | undefined
+}
+
 /** The namespaces of the datacenter. To work inside one, use the option `namespace`. */
 export class Namespaces extends Endpoints {
   /** Those in which the token has a right. */
@@ -17,14 +22,24 @@ export class Namespaces extends Endpoints {
     })
   }
 
-  /** Updates it if it exists. */
-  create(definition: NamespaceDefinition, options?: RequestOptions): Promise<Namespace> {
-    return this.write('PUT', path`/v1/namespace`, { options, body: definition })
+  /** Updates it if it exists, unless `cas` is 0. */
+  create(
+    definition: NamespaceDefinition,
+    { cas, ...options }: NamespaceWriteOptions = {},
+  ): Promise<Namespace> {
+    return this.write('PUT', path`/v1/namespace`, { options, query: { cas }, body: definition })
   }
 
   /** Clears the fields that are left out, except `MaxBytes` and `Production`. */
-  update(definition: NamespaceDefinition, options?: RequestOptions): Promise<Namespace> {
-    return this.write('PUT', path`/v1/namespace/${definition.Name}`, { options, body: definition })
+  update(
+    definition: NamespaceDefinition,
+    { cas, ...options }: NamespaceWriteOptions = {},
+  ): Promise<Namespace> {
+    return this.write('PUT', path`/v1/namespace/${definition.Name}`, {
+      options,
+      query: { cas },
+      body: definition,
+    })
   }
 
   /** Needs `force` while it has instances, keys or sessions, which are then lost. Fails while it has `Production`. */

@@ -32,4 +32,6 @@ export interface NamespaceUsage {
   readonly Instances: number
   readonly Sessions: number
   readonly Nodes: number
+  /** Its peerings, and whether the other end takes services from it. Not in the list of all namespaces. */
+  readonly Peers?: readonly { readonly Name: string; readonly Takes: boolean }[]
 }

@@ -5,7 +5,7 @@ import * as handlers from '../../namespaces/api/handlers.ts'
 import { namespaceRoutes } from '../../namespaces/api/routes.ts'
 import { statesOf } from '../../ports/namespaces.ts'
 import type { FeatureOnServer, ServerPorts } from '../feature.ts'
-import { takersOf } from '../peering/core/dependents.ts'
+import { peersOf, takersOf } from '../peering/core/dependents.ts'
 
 export async function open({ namespaces }: ServerPorts): Promise<FeatureOnServer> {
   let pool: GossipPool | undefined
@@ -17,6 +17,7 @@ export async function open({ namespaces }: ServerPorts): Promise<FeatureOnServer
         namespaces,
         members,
         takersOf: (name) => takersOf(statesOf(namespaces.root.state, namespaces), name),
+        peersOf: (name) => peersOf(statesOf(namespaces.root.state, namespaces), name),
       }),
     whileServer(cluster) {
       pool = cluster.pool

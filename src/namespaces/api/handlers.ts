@@ -5,6 +5,7 @@ import type { RegistryContext } from '../../api/reading/registry-context.ts'
 import { waitFor } from '../../api/reading/wait-for.ts'
 import { emptyReply, errorReply, jsonReply } from '../../api/replies.ts'
 import { badRequest, failure } from '../../base/failure.ts'
+import { level11 } from '../../base/format-level.ts'
 import { compareText } from '../../base/order.ts'
 import { defaultNamespace } from '../../base/rules/namespace.ts'
 import { warningsHeaders } from '../../base/warnings-header.ts'
@@ -14,13 +15,16 @@ import type { ApiReply } from '../../ports/request.ts'
 import { observerHeader } from '../../ports/route.ts'
 import type { Receipt } from '../../ports/stamp.ts'
 import {
+  conflictRefusal,
   hasOwnStore,
+  hasVersion,
   isProductionIn,
   namespaceTable,
   productionRefusal,
   type NamespaceRecord,
+  type PutNamespaceCommand,
 } from '../../state/namespaces/table.ts'
-import { namespaceJson, putCommandOf, type NamespaceJson } from './json.ts'
+import { namespaceJson, putCommandOf, type NamespaceJson, type PeerJson } from './json.ts'
 import { requireValidName } from './rules.ts'
 import { warningsFor } from './warnings.ts'
 
@@ -29,6 +33,7 @@ export interface NamespaceContext extends RegistryContext {
   readonly members: () => readonly PoolMember[]
   /** The namespaces that take a service from this one, each with its name for that peering. */
   readonly takersOf: (name: string) => readonly { readonly namespace: string; readonly peer: string }[]
+  readonly peersOf: (name: string) => readonly PeerJson[]
 }
 
 const builtIn: NamespaceRecord = {
@@ -53,14 +58,14 @@ const recordOf = (context: NamespaceContext, name: string): NamespaceRecord | un
 
 /** Undefined if the caller may not see it. The usage counts records that a right inside it may not cover. */
 function shown(
-  { namespaces }: NamespaceContext,
-  { rights, request }: Call,
+  { namespaces, peersOf }: NamespaceContext,
+  { rights, request, rest }: Call,
   record: NamespaceRecord,
 ): NamespaceJson | undefined {
   // Every page polls the list. Trial mode would count that as a use, and suggest `operator:read` for everybody.
   const isPollOnTrial = rights.authorizer?.isTrial === true && observerHeader in request.headers
   if (isPollOnTrial || rights.allows('operator', 'read'))
-    return namespaceJson(record, namespaces.usageOf(record.name))
+    return namespaceJson(record, namespaces.usageOf(record.name), rest === '' ? [] : peersOf(record.name))
   return rights.hasRightIn(record.name) ? namespaceJson(record) : undefined
 }
 
@@ -93,7 +98,7 @@ function notFoundReply(name: string, headers: ApiReply['headers'] = {}): ApiRepl
 }
 
 export async function putNamespace(context: NamespaceContext, call: Call): Promise<ApiReply> {
-  const command = putCommandOf(call.request.body, call.rest)
+  const command = await withCondition(context, call, putCommandOf(call.request.body, call.rest))
   const recordId = command.data.name
   const { index, result } = await context.registry.write(command, undefined, {
     guard: call.request.guard,
@@ -102,12 +107,32 @@ export async function putNamespace(context: NamespaceContext, call: Call): Promi
   return replayPut(context, call, { position: index, result, recordId })
 }
 
+/** Servers of 0.11.0 would ignore `cas` in the log, so below level 11 the leader alone compares. */
+async function withCondition(
+  { registry }: NamespaceContext,
+  { query }: Call,
+  command: PutNamespaceCommand,
+): Promise<PutNamespaceCommand> {
+  const text = query.first('cas')
+  if (text === undefined) return command
+  if (!/^\d{1,15}$/.test(text))
+    throw badRequest(`invalid cas ${JSON.stringify(text.slice(0, 40))}; use the ModifyIndex, or 0 to create`)
+  if (registry.state.formatLevel >= level11) return { ...command, cas: Number(text) }
+  await registry.readBarrier('consistent')
+  const { name } = command.data
+  if (hasVersion(name, registry.state.table(namespaceTable).rows().get(name), Number(text))) return command
+  throw failure('namespace.changed', { reason: conflictRefusal(name) })
+}
+
 export async function replayPut(
   context: NamespaceContext,
   call: Call,
   { position, result, recordId: name }: Receipt,
 ): Promise<ApiReply> {
-  if ('refused' in result) throw badRequest(result.refused)
+  if ('refused' in result)
+    throw failure(result.refused === conflictRefusal(name) ? 'namespace.changed' : 'api.bad-request', {
+      reason: result.refused,
+    })
   const record = result.done ? recordOf(context, name) : undefined
   if (!record) return notFoundReply(name)
   const headers = warningsHeaders(hasOwnStore(record) ? await warningsFor(context, call, record) : [])

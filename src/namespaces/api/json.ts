@@ -23,9 +23,21 @@ export interface NamespaceJson {
 
 type UsageJson = Readonly<
   Record<'Bytes' | 'LimitBytes' | 'Keys' | 'Services' | 'Instances' | 'Sessions' | 'Nodes', number>
->
+> & { readonly Peers: readonly PeerJson[] | undefined }
 
-export function namespaceJson(record: NamespaceRecord, usage?: NamespaceUsage): NamespaceJson {
+/** A peering that is lost with its namespace. */
+export interface PeerJson {
+  /** That of the namespace at its other end, or else the peer's. */
+  readonly Name: string
+  /** The peer takes services from this namespace. */
+  readonly Takes: boolean
+}
+
+export function namespaceJson(
+  record: NamespaceRecord,
+  usage?: NamespaceUsage,
+  peers: readonly PeerJson[] = [],
+): NamespaceJson {
   return {
     Name: record.name,
     Description: record.description,
@@ -33,13 +45,13 @@ export function namespaceJson(record: NamespaceRecord, usage?: NamespaceUsage): 
     Meta: record.meta,
     MaxBytes: record.maxBytes,
     Production: record.isProduction,
-    Usage: usage && usageJson(usage, record.name),
+    Usage: usage && { ...usageJson(usage, record.name), Peers: peers.length > 0 ? peers : undefined },
     CreateIndex: record.createIndex,
     ModifyIndex: record.modifyIndex,
   }
 }
 
-function usageJson({ state, usedBytes, limitBytes }: NamespaceUsage, name: string): UsageJson {
+function usageJson({ state, usedBytes, limitBytes }: NamespaceUsage, name: string): Omit<UsageJson, 'Peers'> {
   const { keys, services, instances, nodes } = state.sizes()
   return {
     Bytes: usedBytes,

@@ -28,6 +28,8 @@ export interface PutNamespaceCommand {
   readonly isProduction?: boolean
   /** If the namespace is missing, the result is `done: false`. */
   readonly mustExist: boolean
+  /** The `modifyIndex` that it must have, or 0 if it must not exist. Entries below format level 11 never have this key. */
+  readonly cas?: number
 }
 
 export interface DeleteNamespaceCommand {
@@ -47,11 +49,12 @@ const putNamespace: CommandDeclaration<PutNamespaceCommand> = {
   type: 'put-namespace',
   number: 195,
   growth: ({ data }, state) => state.rows(namespaceTable).growth([{ ...data, maxBytes: 0 }], []),
-  apply({ data, maxBytes, isProduction, mustExist }, state, index) {
+  apply({ data, maxBytes, isProduction, mustExist, cas }, state, index) {
     const rows = state.rows(namespaceTable)
     const old = rows.get(data.name)
     const isNew = !old && data.name !== defaultNamespace
     if (isNew && mustExist) return { done: false }
+    if (!hasVersion(data.name, old, cas)) return { refused: conflictRefusal(data.name) }
     if (isNew && rows.all().filter(hasOwnStore).length >= namespacesMax) {
       const limit = `a datacenter has at most ${namespacesMax} namespaces besides default`
       return { refused: `Cannot create namespace "${data.name}": ${limit}; delete one first` }
@@ -89,6 +92,16 @@ export const namespaceTable: Table<NamespaceRecord, never, never> = table<Namesp
 
 export const isProductionIn = (root: StateReader, name: string): boolean =>
   root.table(namespaceTable).rows().get(name)?.isProduction ?? false
+
+/** `default` has the index 1 until somebody updates it. */
+export const hasVersion = (
+  name: string,
+  stored: NamespaceRecord | undefined,
+  cas: number | undefined,
+): boolean => cas === undefined || cas === (stored?.modifyIndex ?? Number(name === defaultNamespace))
+
+export const conflictRefusal = (name: string): string =>
+  `Namespace "${name}" was created or changed by somebody else; read it again, and pass its ModifyIndex in ?cas`
 
 export const productionRefusal = (name: string): string =>
   `Namespace "${name}" is marked as production, and cannot be deleted; first remove the mark with 'proconsul namespace update -name=${name} -production=false'`

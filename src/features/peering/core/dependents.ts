@@ -46,3 +46,12 @@ export function takersOf(states: States, source: string): readonly Taker[] {
       .map(({ name }) => ({ namespace, peer: name })),
   )
 }
+
+/** The other ends of the peerings of a namespace, and whether each takes services from it. */
+export function peersOf(states: States, source: string): readonly { Name: string; Takes: boolean }[] {
+  const takers = new Set(takersOf(states, source).map(({ namespace }) => namespace))
+  return peeringsOf(states.get(source)).map(({ name, pairedNamespace, exports, state }) => ({
+    Name: pairedNamespace || name,
+    Takes: takers.has(pairedNamespace) || (exports.length > 0 && state !== 'TERMINATED'),
+  }))
+}
