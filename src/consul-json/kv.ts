@@ -20,12 +20,13 @@ export function kvText(
 
 /** A version of a key. Consul does not have them. */
 export function versionText(version: KeyVersion): string {
-  const { value, flags, index, writtenAt, author, isDeletion, lockedAt } = version
+  const { value, flags, index, writtenAt, author, isDeletion, lockedAt, wasHeld } = version
   const time = writtenAt > 0 ? timeText(writtenAt) : 'null'
   const shownValue = value ? `"${value.toString('base64')}"` : 'null'
   const shownLock = lockedAt === undefined ? '' : `,"LockedAt":${timeText(lockedAt)}`
+  const shownHolder = wasHeld === undefined ? '' : `,"WasHeld":${wasHeld}`
   const shownAuthor = author === undefined ? '' : `,"Author":${JSON.stringify(authorJson(author))}`
-  return `{"ModifyIndex":${index},"Time":${time},"Deleted":${isDeletion},"Flags":${flags},"Value":${shownValue}${shownLock}${shownAuthor}}`
+  return `{"ModifyIndex":${index},"Time":${time},"Deleted":${isDeletion},"Flags":${flags},"Value":${shownValue}${shownLock}${shownHolder}${shownAuthor}}`
 }
 
 const timeText = (seconds: number): string => `"${timeOfSeconds(seconds)}"`

@@ -116,6 +116,10 @@ export class StateQueries {
     }
   }
 
+  get oldestVersionAt(): number | undefined {
+    return this.tables.kv.versions.oldestAt
+  }
+
   get versionLimits(): VersionLimits {
     return this.tables.kv.versions.limits
   }

@@ -187,6 +187,8 @@ export interface StateReader {
   kvEdits(): Query<Iterable<KeyEdit>>
   /** A restore replaces this object, so do not hold on to it. */
   readonly expiringKeys: ExpiringKeysReader
+  /** When the oldest kept change of any key was written, in seconds since 1970. */
+  readonly oldestVersionAt: number | undefined
   /** How many versions are kept. */
   readonly versionLimits: VersionLimits
   /**

@@ -1,4 +1,5 @@
 import { newestLevel } from '../base/format-level.ts'
+import { level11 } from '../base/format-level.ts'
 import { invariant } from '../base/invariant.ts'
 import type { Author } from './author.ts'
 import { Changes } from './changes.ts'
@@ -61,6 +62,7 @@ export class StateStore extends StateQueries implements StateReader {
     tables.kv.sweep()
     tables.kv.versions.writtenAt = writtenAt
     tables.kv.versions.author = author
+    tables.kv.versions.notesHolders = tables.formatLevel >= level11
     return index
   }
 

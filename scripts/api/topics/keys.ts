@@ -39,10 +39,15 @@ export const author = model('Author', 'The token that made a change.', {
   Description: 'Its description at that time.',
 })
 
+export const wasHeld = {
+  'WasHeld?': flag('For a deletion: the key had a session or an expiry. Missing if that was not recorded.'),
+}
+
 const version = model('KeyVersion', 'A [version](../http-api.md#key-versions) of a key.', {
   ...membersOf(keyValue, 'Key', 'Namespace', 'LockIndex', 'Session', 'Expire', 'CreateIndex'),
   Time: orNull(time('When it was written, if that is known.')),
   Deleted: flag('The write deleted the key.'),
+  ...wasHeld,
   'LockedAt?': time('When the current lock was acquired.'),
   'Author?': author,
 })
@@ -54,6 +59,7 @@ const content = model('KeyContent', 'What a key contained.', {
 const changedKey = model('ChangedKey', 'What a change did to one key.', {
   Key: 'The whole name.',
   Kind: { ...text('What happened to it.'), enum: ['created', 'changed', 'deleted'] },
+  ...wasHeld,
   'Before?': about(content, 'With `change`, unless the key was created.'),
   'After?': about(content, 'With `change`, unless the key was deleted.'),
 })
@@ -140,7 +146,9 @@ export const keys: Topic = {
       parameters: {
         ...ofKey,
         'recurse?': present('Deletes all keys with this prefix.'),
-        'cas?': integer('Deletes only if the key has this `ModifyIndex`.'),
+        'cas?': integer(
+          'Deletes only if the key has this `ModifyIndex`. With `recurse`, only if no key has a higher one; pass the `X-Consul-Index` of the listing.',
+        ),
       },
       returns: flag('`false` if `cas` did not match. A missing key is no error.'),
     }),

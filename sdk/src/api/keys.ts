@@ -107,10 +107,13 @@ export class Keys extends Endpoints {
     return this.write('DELETE', keyPath(key), { options, query: { cas } })
   }
 
-  /** Deletes all keys that begin with `prefix`. */
-  deleteAll(prefix: string, options?: RequestOptions): Promise<boolean> {
+  /** Deletes all keys that begin with `prefix`. With `cas`, the index of a listing, only if none was written since. */
+  deleteAll(
+    prefix: string,
+    { cas, ...options }: RequestOptions & { readonly cas?: number } = {},
+  ): Promise<boolean> {
     requireKey(prefix)
-    return this.write('DELETE', keyPath(prefix), { options, query: { recurse: true } })
+    return this.write('DELETE', keyPath(prefix), { options, query: { recurse: true, cas } })
   }
 
   /** Deletes a key, or with `recurse` a prefix, and erases its versions even if it is gone. Only in Proconsul. */

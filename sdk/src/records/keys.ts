@@ -76,6 +76,8 @@ export class KeyValue extends StoredValue implements Omit<KeyRecord, 'Value'> {
 interface VersionRecord extends Pick<KeyRecord, 'Value' | 'Flags' | 'ModifyIndex'> {
   /** When it was written; null if unknown. */
   readonly Time: string | null
+  /** For a deletion: the key had a session or an expiry. Missing if that was not recorded. */
+  readonly WasHeld?: boolean | undefined
   /** The key was deleted. */
   readonly Deleted: boolean
   /** Undefined without access control, and unless your token may write the key or has `acl:read`. */
@@ -94,14 +96,16 @@ export class KeyVersion extends StoredValue implements Omit<VersionRecord, 'Valu
   readonly Flags: number
   readonly Time: string | null
   readonly Deleted: boolean
+  readonly WasHeld: boolean | undefined
   readonly Author: KeyAuthor | undefined
 
-  constructor({ Value, ModifyIndex, Flags, Time, Deleted, Author }: VersionRecord) {
+  constructor({ Value, ModifyIndex, Flags, Time, Deleted, WasHeld, Author }: VersionRecord) {
     super(Value)
     this.ModifyIndex = ModifyIndex
     this.Flags = Flags
     this.Time = Time
     this.Deleted = Deleted
+    this.WasHeld = WasHeld
     this.Author = Author
   }
 }
@@ -121,6 +125,8 @@ export interface KeyChangeSet {
 export interface ChangedKey {
   readonly Key: string
   readonly Kind: 'created' | 'changed' | 'deleted'
+  /** For a deletion: the key had a session or an expiry. Missing if that was not recorded. */
+  readonly WasHeld?: boolean
   /** With the option `change`, if the key existed. */
   readonly Before?: Pick<KeyRecord, 'Value' | 'Flags'>
   readonly After?: Pick<KeyRecord, 'Value' | 'Flags'>

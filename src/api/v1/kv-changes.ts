@@ -77,8 +77,15 @@ function headOf({ index, writtenAt, author, keys }: ChangeSet, { authorizer }: R
   }
 }
 
-function keyJson([key, { before, after }]: readonly [string, Pick<KeyEdit, 'before' | 'after'>]): object {
-  return { Key: key, Kind: !after ? 'deleted' : before ? 'changed' : 'created' }
+function keyJson([key, { before, after, wasHeld }]: readonly [
+  string,
+  Pick<KeyEdit, 'before' | 'after' | 'wasHeld'>,
+]): object {
+  return {
+    Key: key,
+    Kind: !after ? 'deleted' : before ? 'changed' : 'created',
+    ...(wasHeld !== undefined && { WasHeld: wasHeld }),
+  }
 }
 
 function contentJson(content: KeyEdit['before']): object | undefined {

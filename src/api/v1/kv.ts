@@ -1,4 +1,5 @@
 import { noteAllBelow } from '../../access/read-scopes.ts'
+import { level11 } from '../../base/format-level.ts'
 import type { Permission } from '../../ports/access.ts'
 import type { ApiReply } from '../../ports/request.ts'
 import { failure } from '../../base/failure.ts'
@@ -18,6 +19,7 @@ import {
   visibleRecordsBelow,
   visibleToAll,
 } from '../reading/visibility.ts'
+import { jsonReply } from '../replies.ts'
 import { expiryOf } from './kv-expiry.ts'
 
 type EncodedList = Encoded | undefined | Promise<Encoded>
@@ -163,13 +165,12 @@ export function writeKv(
   return write(context, request, { type: 'kv-set', ...entry, cas: expected }, rights.author)
 }
 
-export function deleteKv(
-  context: RegistryContext,
-  { rest: key, query, rights, request }: Call,
-): Promise<ApiReply> {
+export function deleteKv(context: RegistryContext, call: Call): Promise<ApiReply> {
+  const { rest: key, query, rights, request } = call
   refuseForeign(request, context.registry.datacenter)
   refuseBadKey(context, key)
-  refuseConflicts(query, ['recurse', 'cas'])
+  // Consul refuses any `cas` with `recurse`. No listing has the index 0.
+  if (!Number(query.first('cas'))) refuseConflicts(query, ['recurse', 'cas'])
   const recurse = query.has('recurse')
   if (recurse) rights.requireAllBelow('key', 'write', key)
   else {
@@ -177,6 +178,7 @@ export function deleteKv(
     rights.require('key', 'write', key)
   }
   const cas = unsigned(query.first('cas'))
+  if (recurse && cas !== undefined) return deleteUnchanged(context, call, Number(cas))
   const command: Command = {
     type: 'kv-delete',
     key,
@@ -184,6 +186,20 @@ export function deleteKv(
     cas: cas === undefined ? undefined : Number(cas),
   }
   return write(context, request, command, rights.author)
+}
+
+/** Servers of 0.11.0 would ignore `upTo` in the log, so below level 11 the leader alone compares. */
+async function deleteUnchanged(context: RegistryContext, call: Call, upTo: number): Promise<ApiReply> {
+  const [{ registry }, { rest: key, rights, request }] = [context, call]
+  const command = { type: 'kv-delete', key, recurse: true, cas: undefined } as const
+  if (registry.state.formatLevel >= level11)
+    return write(context, request, { ...command, upTo }, rights.author)
+  await registry.readBarrier('consistent')
+  const isOvertaken = registry.state
+    .kvList(key)
+    .run()
+    .value.some(({ modifyIndex }) => modifyIndex > upTo)
+  return isOvertaken ? jsonReply(false) : write(context, request, command, rights.author)
 }
 
 /** Not a parameter of the deletion, which Consul and older servers would ignore, and then report success. */

@@ -4,6 +4,7 @@ import * as topics from '../topics.ts'
 import type {
   Command,
   CommandResult,
+  KvDeleteCommand,
   KvPurgeCommand,
   RaiseFormatLevelCommand,
   SetAutopilotCommand,
@@ -23,7 +24,7 @@ export function applyCommand(tables: Tables, command: Command, index: number): C
     case 'expire-keys':
       return expireKeys(kv, command, index)
     case 'kv-delete':
-      return kv.delete(command, index)
+      return isOvertaken(kv, command) ? { done: false } : kv.delete(command, index)
     case 'kv-purge':
       return purge(tables, command, index)
     case 'register':
@@ -71,6 +72,9 @@ export function applyCommand(tables: Tables, command: Command, index: number): C
       return tables.schema.command(command.type).apply(command, tables, index)
   }
 }
+
+const isOvertaken = (kv: Tables['kv'], { key, upTo }: KvDeleteCommand): boolean =>
+  upTo !== undefined && kv.list(key).value.some(({ modifyIndex }) => modifyIndex > upTo)
 
 function purge({ kv, changes }: Tables, { key, recurse }: KvPurgeCommand, index: number): CommandResult {
   kv.delete({ type: 'kv-delete', key, recurse, cas: undefined }, index)

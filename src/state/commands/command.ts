@@ -82,6 +82,8 @@ export interface KvDeleteCommand {
   /** With `recurse`, deletes every key with this prefix. */
   readonly recurse: boolean
   readonly cas: number | undefined
+  /** From format level 11, with `recurse`: deletes nothing if one of the keys was written after this index. */
+  readonly upTo?: number
 }
 
 /** Deletes like `kv-delete`, and erases the earlier values of those keys, even if they no longer exist. */

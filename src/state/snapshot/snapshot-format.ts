@@ -102,7 +102,8 @@ export type VersionRow = [
   writtenAt: number,
   isDeletion: boolean,
   before: number | [value: Buffer | undefined, flags: number | bigint, index: number] | undefined,
-  author?: string,
+  author?: string | undefined,
+  wasHeld?: boolean,
 ]
 
 export interface VersionSettings extends VersionLimits {

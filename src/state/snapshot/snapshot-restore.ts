@@ -121,9 +121,18 @@ export function versionOf([
   return { key, value, flags, index, writtenAt, author, isDeletion }
 }
 
-function changeOf([key, value, flags, index, writtenAt, isDeletion, before, author]: VersionRow): ChangeRow {
+function changeOf(row: VersionRow): ChangeRow {
+  const [key, value, flags, index, writtenAt, isDeletion, before, author, wasHeld] = row
   const after = isDeletion ? undefined : { value, flags, modifyIndex: index }
-  return { key, index, writtenAt, author, after, before: Array.isArray(before) ? contentOf(before) : before }
+  return {
+    key,
+    index,
+    writtenAt,
+    author,
+    after,
+    wasHeld,
+    before: Array.isArray(before) ? contentOf(before) : before,
+  }
 }
 
 function contentOf([value, flags, modifyIndex]: Exclude<VersionRow[6], number | undefined>): Content {

@@ -100,11 +100,12 @@ export function rowOf(record: KvRecord): KeyRow {
 }
 
 function* versionFrames(changes: Iterable<ChangeRow>): Generator<Frame> {
-  for (const { key, index, writtenAt, author, before, after } of changes) {
+  for (const { key, index, writtenAt, author, before, after, wasHeld } of changes) {
     const replaced: VersionRow[6] =
       typeof before === 'object' ? [before.value, before.flags, before.modifyIndex] : before
     const row: VersionRow = [key, after?.value, after?.flags ?? 0, index, writtenAt, !after, replaced]
-    yield [kinds.keyVersion, author === undefined ? row : [...row, author]]
+    const more = wasHeld !== undefined ? [author, wasHeld] : author === undefined ? [] : [author]
+    yield [kinds.keyVersion, [...row, ...more]]
   }
 }
 

@@ -4,7 +4,7 @@ import type { KeyEdit } from './key-versions.ts'
 
 /** What one write or transaction did below a prefix. */
 export interface ChangeSet extends Pick<KeyEdit, 'index' | 'writtenAt' | 'author'> {
-  readonly keys: Map<string, Pick<KeyEdit, 'before' | 'after'>>
+  readonly keys: Map<string, Pick<KeyEdit, 'before' | 'after' | 'wasHeld'>>
 }
 
 /** Why a change set may lack keys. */
@@ -19,8 +19,8 @@ const emptySet = ({ index, writtenAt, author }: KeyEdit): ChangeSet => ({
 
 /** A transaction may write a key several times. Edits come newest first. */
 function add({ keys }: ChangeSet, edit: KeyEdit): void {
-  const { after } = keys.get(edit.key) ?? edit
-  if (edit.before || after) keys.set(edit.key, { before: edit.before, after })
+  const { after, wasHeld } = keys.get(edit.key) ?? edit
+  if (edit.before || after) keys.set(edit.key, { before: edit.before, after, wasHeld })
   else keys.delete(edit.key)
 }
 

@@ -17,6 +17,8 @@ export interface KeyVersion {
   readonly isDeletion: boolean
   /** See `KvRecord`. Only set for the current value. */
   readonly lockedAt?: number
+  /** See `ContentChange`. */
+  readonly wasHeld?: boolean | undefined
 }
 
 /** A kept change of one key. */
@@ -40,6 +42,8 @@ export interface ContentChange {
   readonly key: string
   readonly before: Content | undefined
   readonly after: Content | undefined
+  /** Only for a deletion, from format level 11: the key had a session or an expiry, which an undo would not restore. */
+  readonly wasHeld?: boolean | undefined
 }
 
 /** A change in a snapshot. */
@@ -78,6 +82,8 @@ export class KeyVersions {
   writtenAt: number | undefined
   /** Who wrote the log entry that is being applied. */
   author: Author | undefined
+  /** Whether the format level permits `wasHeld`. */
+  notesHolders = false
   #limits: VersionLimits = { perKey: 0, bytes: 0 }
   /** Only ever extended or replaced, so that copies of it cost nothing. */
   #log: ChangeLog = emptyLog()
@@ -106,6 +112,11 @@ export class KeyVersions {
     return this.#log.bytes
   }
 
+  /** May differ between servers, like `bytes`. */
+  get oldestAt(): number | undefined {
+    return this.#log.times[0]
+  }
+
   /** Differs between servers. Erasing changes no index, so cached answers depend on this count. */
   get erasures(): number {
     return this.#erasures
@@ -116,7 +127,11 @@ export class KeyVersions {
     const { before, after } = change
     // Other changes always have a new value or new flags.
     if (before && after && before.session !== after.session && isSame(before, after)) return
-    this.#room -= append(this.#log, change, this.writtenAt, this.author)
+    const isNoted = this.notesHolders && before && !after
+    const noted = isNoted
+      ? { ...change, wasHeld: before.session !== undefined || before.expireMs !== undefined }
+      : change
+    this.#room -= append(this.#log, noted, this.writtenAt, this.author)
     if (this.#room < 0) this.#remove(this.#limits.perKey)
   }
 
@@ -146,10 +161,10 @@ export class KeyVersions {
     }
     // Skip the changes that a snapshot omits, so that all servers return the same result.
     for (const at of own.slice(-this.#limits.perKey)) {
-      const { index, before, after } = changes[at] as ContentChange
+      const { index, before, after, wasHeld } = changes[at] as ContentChange
       // Not yet there if the change that wrote it was not kept.
       if (before) add(before, { index: before.modifyIndex, writtenAt: 0 })
-      add(after, { index, writtenAt: times[at] as number, author: authors[at] })
+      add(after, { index, writtenAt: times[at] as number, author: authors[at], wasHeld })
     }
     if (current || versions.length > 0) add(current, { index: current?.modifyIndex ?? index, writtenAt: 0 })
     return versions.slice(-Math.max(1, this.#limits.perKey)).reverse()
@@ -202,7 +217,7 @@ export class KeyVersions {
   }
 }
 
-type Origin = Pick<KeyVersion, 'index' | 'writtenAt' | 'author'>
+type Origin = Pick<KeyVersion, 'index' | 'writtenAt' | 'author' | 'wasHeld'>
 
 function versionOf(key: string, content: Content | undefined, origin: Origin): KeyVersion {
   const { value, flags } = content ?? { value: undefined, flags: 0 }
@@ -230,12 +245,12 @@ function* editsOf(
 ): Generator<KeyEdit> {
   const counts = new Map<string, number>()
   for (let at = length - 1; at >= 0; at--) {
-    const { key, index, before, after } = changes[at] as ContentChange
+    const { key, index, before, after, wasHeld } = changes[at] as ContentChange
     const count = counts.get(key) ?? 0
     if (count >= perKey) continue
     counts.set(key, count + 1)
     const kind = !after ? 'deleted' : before ? 'changed' : 'created'
-    yield { key, index, kind, before, after, writtenAt: times[at] as number, author: authors[at] }
+    yield { key, index, kind, before, after, wasHeld, writtenAt: times[at] as number, author: authors[at] }
   }
 }
 
@@ -243,7 +258,7 @@ function* editsOf(
 function* rowsOf({ changes, times, authors }: ChangeLog, positions: Uint32Array): Generator<ChangeRow> {
   const latest = new Map<string, { readonly row: number; readonly index: number }>()
   for (const [row, at] of positions.entries()) {
-    const { key, index, before, after } = changes[at] as ContentChange
+    const { key, index, before, after, wasHeld } = changes[at] as ContentChange
     const previous = latest.get(key)
     const isLinked = before && before.modifyIndex === previous?.index
     yield {
@@ -251,6 +266,7 @@ function* rowsOf({ changes, times, authors }: ChangeLog, positions: Uint32Array)
       index,
       before: isLinked ? row - previous.row : before,
       after,
+      wasHeld,
       writtenAt: times[at] as number,
       author: authors[at],
     }
