@@ -1029,7 +1029,7 @@ export interface Endpoints {
     query: {
       /** Deletes all keys with this prefix. */
       recurse?: true
-      /** Deletes only if the key has this `ModifyIndex`. */
+      /** Deletes only if the key has this `ModifyIndex`. With `recurse`, only if no key has a higher one; pass the `X-Consul-Index` of the listing. */
       cas?: number
       dc?: string
       ns?: string
@@ -1311,6 +1311,8 @@ export interface Endpoints {
       instance?: string[]
       /** Returns only the items that match this expression. */
       filter?: string
+      /** Words that must all occur in an item, in any case. Of the alternatives in `a|b`, one is enough. */
+      search?: string
       /** A time, or a duration before now such as `12h`. */
       since?: string
       /** The end of the period, in the same form. */
@@ -1383,6 +1385,8 @@ export interface Endpoints {
       instance?: string[]
       /** Returns only the items that match this expression. */
       filter?: string
+      /** Words that must all occur in an item, in any case. Of the alternatives in `a|b`, one is enough. */
+      search?: string
       /** A time, or a duration before now such as `12h`. */
       since?: string
       /** The end of the period, in the same form. */
@@ -1908,6 +1912,8 @@ export interface Endpoints {
   'PUT /v1/namespace': {
     path: Record<string, never>
     query: {
+      /** Writes only if this is its `ModifyIndex`. With 0, only if it does not exist. */
+      cas?: number
       dc?: string
     }
     body: NamespaceInput
@@ -1920,6 +1926,8 @@ export interface Endpoints {
       name: string
     }
     query: {
+      /** Writes only if this is its `ModifyIndex`. With 0, only if it does not exist. */
+      cas?: number
       dc?: string
     }
     body: NamespaceInput
@@ -3313,6 +3321,8 @@ export interface Endpoints {
     query: {
       /** By default 100, and at most 10,000. */
       limit?: number
+      /** Words that must all occur in an item, in any case. Of the alternatives in `a|b`, one is enough. */
+      search?: string
       dc?: string
       index?: number
       wait?: string
@@ -3326,6 +3336,33 @@ export interface Endpoints {
     body: undefined
     /** Newest first. */
     response: KeyEdit[]
+  }
+  /** Find the changes before incidents */
+  'GET /v1/internal/ui/changes-before': {
+    path: Record<string, never>
+    query: {
+      /** When the incidents began; up to 100 times. */
+      at?: string[]
+      /** The services and nodes that they concern; up to 100. */
+      name?: string[]
+      dc?: string
+      stale?: true
+      max_stale?: string
+      cached?: true
+      consistent?: true
+      leader?: true
+      ns?: string
+    }
+    body: undefined
+    /** Of each kind, the last 8 changes in the 15 minutes before each time, and the last 8 that mention each name. */
+    response: {
+      /** Registrations and clean deregistrations. */
+      Health: HealthChange[]
+      /** Traffic changes. */
+      Traffic: TrafficChange[]
+      /** Writes to keys. */
+      Keys: KeyEdit[]
+    }
   }
   /** Summarize a folder of keys */
   'GET /v1/internal/ui/folder': {
@@ -4971,6 +5008,8 @@ export interface KeyVersion {
   Time: string | null
   /** The write deleted the key. */
   Deleted: boolean
+  /** For a deletion: the key had a session or an expiry. Missing if that was not recorded. */
+  WasHeld?: boolean
   /** When the current lock was acquired. */
   LockedAt?: string
   Author?: Author
@@ -4990,6 +5029,8 @@ export interface ChangedKey {
   Key: string
   /** What happened to it. */
   Kind: 'created' | 'changed' | 'deleted'
+  /** For a deletion: the key had a session or an expiry. Missing if that was not recorded. */
+  WasHeld?: boolean
   /** With `change`, unless the key was created. */
   Before?: KeyContent
   /** With `change`, unless the key was deleted. */
@@ -6229,6 +6270,8 @@ export interface Timeline {
   StateSince: string
   /** For a service in an outage: when that began. */
   OutageSince?: string
+  /** For a service or node that fails: when its incident began. */
+  IncidentSince?: string
   /** For a service: the number of its instances. */
   Instances?: {
     /** All. */
@@ -6720,6 +6763,13 @@ export interface NamespaceUsage {
   Sessions: number
   /** The number of nodes. */
   Nodes: number
+  /** Its peerings, if it has any. Not in the list of all namespaces. */
+  Peers?: Array<{
+    /** The namespace or peer at its other end. */
+    Name: string
+    /** It takes services from this namespace. */
+    Takes: boolean
+  }>
 }
 
 /** A separate registry in the cluster. */
@@ -7357,6 +7407,8 @@ export interface ServiceSummary {
   }
   /** With `health`: a proxy's service. */
   ProxyFor?: string
+  /** With `health`: the token may not see all of these. */
+  Hidden?: 'instances' | 'proxies'
   /** Failing instances that protection keeps in use. */
   InstancesProtected?: number
   /** Facts about a gateway. */
@@ -7423,6 +7475,8 @@ export interface ServiceVertex {
   Instances?: VertexHealth
   /** Its sidecars. */
   Proxies?: VertexHealth
+  /** The token may not see all of these. */
+  Hidden?: 'instances' | 'proxies'
   /** The metadata that most of its instances share, with values of up to 64 characters. Only in the whole graph. */
   Meta?: Record<string, string>
 }
@@ -7541,6 +7595,8 @@ export interface KeyEdit {
   Kind: 'created' | 'changed' | 'deleted'
   /** Needs `key:write` or `acl:read`. */
   Author?: Author
+  /** For a deletion: the key had a session or an expiry. Missing if that was not recorded. */
+  WasHeld?: boolean
 }
 
 /** A key or subfolder. */

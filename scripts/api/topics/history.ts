@@ -37,7 +37,7 @@ const subject = {
 }
 const exitCode = { 'ExitCode?': integer('The exit code of its process.') }
 
-const change = model('HealthChange', 'An entry in the health history.', {
+export const change = model('HealthChange', 'An entry in the health history.', {
   ID: integer('Grows with each entry.'),
   Index: integer('The index of the write that caused it.'),
   Time: time('When it happened.'),
@@ -84,6 +84,9 @@ const timeline = model('Timeline', 'The status and the last day of a service, in
   ),
   StateSince: time('When the state began.'),
   'OutageSince?': time('For a service in an [outage](../reference/history.md#outages): when that began.'),
+  'IncidentSince?': time(
+    'For a service or node that fails: when its [incident](../reference/history.md#outages) began.',
+  ),
   'Instances?': object(
     {
       Total: integer('All.'),
@@ -110,7 +113,7 @@ const timeline = model('Timeline', 'The status and the last day of a service, in
 })
 
 const { createIndex, modifyIndex: _, author: _author, ...trafficFields } = trafficRecord.fields
-const trafficChange = returned(
+export const trafficChange = returned(
   'TrafficChange',
   'A write that can move traffic. Fields that do not apply are empty.',
   { ...trafficRecord, fields: { ...trafficFields, index: { ...createIndex, name: 'Index' } } },
@@ -173,11 +176,15 @@ const selection = {
   }),
   ...filter,
 }
+export const search =
+  'Words that must all occur in an item, in any case. Of the alternatives in `a|b`, one is enough.'
 const period = optional({
+  search,
   since: 'A time, or a duration before now such as `12h`.',
   until: 'The end of the period, in the same form.',
   limit: integer('The most items to return, up to 10,000.'),
 })
+export const beginning = { 'X-Proconsul-History-From': 'Earlier changes may not be kept.' }
 const reading = {
   needs: seesInstances,
   read: 'blocking',
@@ -208,6 +215,7 @@ export const history: Topic = {
           states: flag('Adds entries about gone and flapping services.'),
         }),
       },
+      headers: beginning,
       returns: list(change, 'Newest first, by default up to 1,000.'),
       examples: [{ target: '/v1/health/history?service=shop&since=12h' }],
     }),
@@ -225,6 +233,7 @@ export const history: Topic = {
       ...reading,
       needs: 'as for reading what was changed; other items are left out',
       parameters: { ...selection, ...period },
+      headers: beginning,
       returns: list(trafficChange, 'Newest first.'),
     }),
     operation('dismissService', 'DELETE /v1/health/gone/{service}', 'Dismiss a service that is gone', {

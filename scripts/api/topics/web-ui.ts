@@ -18,8 +18,11 @@ import {
 } from '../schema.ts'
 import { check, node, ofNode, seesInstances, seesNodes, service } from '../schemas/catalog.ts'
 import { serviceStates } from './history.ts'
+import { beginning, change, search, trafficChange } from './history.ts'
 import { author } from './keys.ts'
+import { wasHeld } from './keys.ts'
 
+const hiddenParts = ['instances', 'proxies'] as const
 const counts = {
   passing: integer('All checks pass.'),
   warning: integer('A check warns.'),
@@ -41,6 +44,7 @@ const summary = model('ServiceSummary', 'A service with the totals of its instan
     FirstID: 'With `search`: the first matching instance.',
     InstanceHealth: object(counts, 'With `health`: the number of instances by status.'),
     ProxyFor: "With `health`: a proxy's service.",
+    Hidden: choice(hiddenParts, 'With `health`: the token may not see all of these.'),
     InstancesProtected: integer('Failing instances that protection keeps in use.'),
   }),
   GatewayConfig: freeForm('Facts about a gateway.'),
@@ -70,6 +74,7 @@ const serviceVertex = model('ServiceVertex', 'A service in the graph.', {
     State: choice([...serviceStates, 'absent'], 'Missing if its instances are remote or hidden.'),
     Instances: about(vertexHealth, 'Its instances.'),
     Proxies: about(vertexHealth, 'Its sidecars.'),
+    Hidden: choice(hiddenParts, 'The token may not see all of these.'),
     Meta: labels(
       'The metadata that most of its instances share, with values of up to 64 characters. Only in the whole graph.',
     ),
@@ -142,6 +147,7 @@ const keyEdit = model('KeyEdit', 'A write to a key.', {
   Key: 'The key.',
   Kind: choice(['created', 'changed', 'deleted'], 'Its effect.'),
   'Author?': about(author, 'Needs `key:write` or `acl:read`.'),
+  ...wasHeld,
 })
 const folderEntry = model('FolderEntry', 'A key or subfolder.', {
   Key: 'Its name.',
@@ -264,9 +270,31 @@ export const webUi: Topic = {
     }),
     operation('listKeyEdits', 'GET /v1/internal/ui/key-changes', 'List recent writes to keys', {
       ...readingKeys,
-      parameters: { 'limit?': integer('By default 100, and at most 10,000.') },
+      parameters: { 'limit?': integer('By default 100, and at most 10,000.'), 'search?': search },
+      headers: beginning,
       returns: list(keyEdit, 'Newest first.'),
     }),
+    operation(
+      'listChangesBefore',
+      'GET /v1/internal/ui/changes-before',
+      'Find the changes before incidents',
+      {
+        read: 'modes',
+        needs: 'as for reading what was changed; other items are left out',
+        parameters: {
+          'at?': texts('When the incidents began; up to 100 times.'),
+          'name?': texts('The services and nodes that they concern; up to 100.'),
+        },
+        returns: object(
+          {
+            Health: list(change, 'Registrations and clean deregistrations.'),
+            Traffic: list(trafficChange, 'Traffic changes.'),
+            Keys: list(keyEdit, 'Writes to keys.'),
+          },
+          'Of each kind, the last 8 changes in the 15 minutes before each time, and the last 8 that mention each name.',
+        ),
+      },
+    ),
     operation('readFolder', 'GET /v1/internal/ui/folder', 'Summarize a folder of keys', {
       ...readingKeys,
       parameters: { 'prefix?': 'The folder, with its final slash.' },

@@ -198,6 +198,8 @@ export interface HistoryOptions extends Omit<TimelineOptions, 'failing'> {
   /** The `Index` of the entry in `after`. With it, no entry is missed after a backup was restored. */
   readonly afterIndex?: number | undefined
   readonly before?: number | undefined
+  /** Words that must all occur, such as `shop critical`. Of the alternatives in `a|b`, one is enough. */
+  readonly search?: string | undefined
   /** Default: 1,000. */
   readonly limit?: number | undefined
   /** Also returns entries about services that are gone or flapping. */
@@ -268,6 +270,7 @@ export class Health extends Endpoints {
       before,
       limit,
       states: options.states,
+      search: options.search,
       ...period,
       ...options.query,
     }
@@ -276,9 +279,9 @@ export class Health extends Endpoints {
 
   /** Changes to intentions, config entries and overrides, as well as restores, newest first. Only in Proconsul. */
   trafficChanges(options: TrafficChangeOptions = {}): Read<readonly TrafficChange[]> {
-    const { service, node, instance, limit } = options
+    const { service, node, instance, limit, search } = options
     const period = { since: timeText(options.since), until: timeText(options.until) }
-    const query = { service, node, instance, limit, ...period, ...options.query }
+    const query = { service, node, instance, limit, search, ...period, ...options.query }
     return this.read(path`/v1/health/traffic-changes`, { ...options, query })
   }
 

@@ -66,6 +66,8 @@ export interface HealthTimeline extends StatusSince {
   readonly StateSince: string
   /** Only for a service in an outage. */
   readonly OutageSince?: string
+  /** Only for a service or a node that fails: when that began, however its state has changed since. */
+  readonly IncidentSince?: string
   /** Only for a service. Instances that pass or have a warning are healthy. */
   readonly Instances?: Readonly<
     Record<'Total' | 'Healthy' | 'Passing' | 'Warning' | 'Critical' | 'Starting' | 'Maintenance', number>

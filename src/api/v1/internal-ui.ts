@@ -64,6 +64,7 @@ export function listServices(context: RegistryContext, call: Call, mesh = withou
       isSearch: words.length > 0,
       mesh: mesh.run().value,
       tests: isShown ? [isShown, ...tests] : tests,
+      hiddenOf: withHealth && isShown ? (name) => hiddenPartOf(state, name, isShown) : () => undefined,
     })
     const count = listed.reduce((sum, { all: instances }) => sum + instances.length, 0)
     return encodeRows(await runSteps(steps, count), (text) => text)
@@ -87,6 +88,15 @@ export function listServices(context: RegistryContext, call: Call, mesh = withou
 
 type Test = (instance: ServiceInstance) => boolean
 
+type HiddenPart = 'instances' | 'proxies' | undefined
+
+/** The visible part of a service may pass while the service is down. */
+function hiddenPartOf(state: StateReader, name: string, isShown: Test): HiddenPart {
+  if (!state.instances(name).run().value.every(isShown)) return 'instances'
+  const isHiddenProxy: Test = (each) => each.service.kind === 'connect-proxy' && !isShown(each)
+  return state.connectInstances(name).run().value.some(isHiddenProxy) ? 'proxies' : undefined
+}
+
 /**
  * Keyed by the instance lists that the state caches per service. The UI polls again after every change, when only a few services
  * have changed.
@@ -102,12 +112,13 @@ interface SummaryOptions {
   readonly isSearch: boolean
   readonly mesh: MeshSummaries
   readonly tests: readonly Test[]
+  readonly hiddenOf: (name: string) => HiddenPart
 }
 
 /** The JSON of each service with instances that pass all tests. */
 function* summariesOf(
   listed: readonly Listed[],
-  { datacenter, withHealth, isSearch, mesh, tests }: SummaryOptions,
+  { datacenter, withHealth, isSearch, mesh, tests, hiddenOf }: SummaryOptions,
 ): Steps<readonly string[]> {
   const summaries = withHealth ? healthSummaries : plainSummaries
   const texts: string[] = []
@@ -123,7 +134,10 @@ function* summariesOf(
       yield
     }
     if (summary.instances === 0) continue
-    const text = JSON.stringify(summary.json({ name, tags, datacenter, withHealth, isSearch }))
+    const text = JSON.stringify({
+      ...summary.json({ name, tags, datacenter, withHealth, isSearch }),
+      Hidden: hiddenOf(name),
+    })
     texts.push(withMesh(text, mesh.get(foldCase(name))))
     if (tests.length === 0) summaries.set(all, { name, text })
   }

@@ -28,6 +28,8 @@ export interface EntryContext {
   readonly hasDepartures?: boolean
   /** True from `ruleLevels.registeredLabels`. */
   readonly hasRegisteredLabels?: boolean
+  /** True from `level11`. */
+  readonly hasIncidents?: boolean
 }
 
 export interface Revision {

@@ -20,6 +20,12 @@ export class EntryLog implements CustomStore {
     return this.#entries.at(-1)?.id ?? 0
   }
 
+  /** The oldest entry after which none was evicted. */
+  get firstUnbroken(): Entry | undefined {
+    const last = this.#entries.length - 1
+    return this.#entries[this.#positionOf(({ id }, at) => this.lastId - id === last - at)]
+  }
+
   /** Returns the entries with a higher ID, oldest first. IDs are missing where entries were evicted. */
   after(id: number): readonly Entry[] {
     return this.#entries.slice(this.#positionOf((entry) => entry.id > id))
@@ -41,11 +47,11 @@ export class EntryLog implements CustomStore {
   }
 
   /** Binary search for the first entry that `isLater` accepts. `isLater` must also accept all later entries. */
-  #positionOf(isLater: (entry: Entry) => boolean): number {
+  #positionOf(isLater: (entry: Entry, at: number) => boolean): number {
     let [low, high] = [0, this.#entries.length]
     while (low < high) {
       const middle = (low + high) >>> 1
-      if (isLater(this.#entries[middle] as Entry)) high = middle
+      if (isLater(this.#entries[middle] as Entry, middle)) high = middle
       else low = middle + 1
     }
     return low

@@ -21,6 +21,7 @@ import type { Query, StateReader } from '../../state/index.ts'
 import { entryFields, entryJson, timelineFields, timelineJson } from './json.ts'
 import { invalid, isSwitchedOn, pointInTime, selectionOf, wholeNumber, type Selection } from './parameters.ts'
 import { stateKinds, type Entry, type Timeline } from './records.ts'
+import { beginningHeader, searchOf } from './search.ts'
 import { isFlapping, isStarting } from './states.ts'
 import { slotOf } from './strip.ts'
 import { historyEntries, historyLimit, historyTimelines, limitKey } from './tables.ts'
@@ -37,6 +38,7 @@ export async function readHistory(context: RegistryContext, call: Call): Promise
   const { state } = context.registry
   const selection = selectionOf(query)
   const filter = filterOf(query, entryFields)
+  const search = searchOf(query)
   const now = nowSeconds()
   const [since = 0, until = Infinity] = ['since', 'until'].map((name) => pointInTime(query, name, now))
   const [after, before = Infinity] = ['after', 'before'].map((name) => wholeNumber(query, name, { min: 0 }))
@@ -52,7 +54,8 @@ export async function readHistory(context: RegistryContext, call: Call): Promise
     entry.time >= since &&
     entry.time <= until &&
     selection.has(entry)
-  const matches = (entry: Entry): boolean => filter.form === '' || filter.keep(entryJson(entry))
+  const matches = (entry: Entry): boolean =>
+    search.finds(() => textsOf(entry)) && (filter.form === '' || filter.keep(entryJson(entry)))
   const candidates = state
     .store(historyEntries)
     .query((log) =>
@@ -70,8 +73,10 @@ export async function readHistory(context: RegistryContext, call: Call): Promise
       limit,
       withStates,
       filter.form,
+      search.form,
     ]),
     visible: visibleAmong(isWanted),
+    headers: () => beginningHeader(completeFrom(state)),
     async encode(entries) {
       // A reader that continues after an ID needs the oldest entries, or a full page would leave a gap.
       const ordered = after === undefined ? entries.toReversed() : entries
@@ -81,6 +86,15 @@ export async function readHistory(context: RegistryContext, call: Call): Promise
     },
   })
   return requireHistory(reply, state)
+}
+
+const textsOf = ({ node, serviceId, serviceName, checkName, output, kind, to, cause }: Entry) =>
+  [node, serviceId, serviceName, checkName, output, kind, to, cause ?? undefined] as const
+
+/** From this time on, no entry is missing. */
+function completeFrom(state: StateReader): number | undefined {
+  const oldest = state.store(historyEntries).current().firstUnbroken
+  return oldest && oldest.id > 1 ? oldest.time : beganAt(state)
 }
 
 const subjects: Readonly<
@@ -206,7 +220,7 @@ function isShown({ node, serviceName }: Entry | Timeline, viewer: Authorizer): b
 }
 
 /** Only rows that the caller requested count as filtered out. */
-function visibleAmong<Row extends Entry | Timeline>(
+export function visibleAmong<Row extends Entry | Timeline>(
   isWanted: (row: Row) => boolean,
 ): Visibility<readonly Row[]> {
   return {

@@ -63,6 +63,7 @@ export function timelineJson(timeline: Timeline, { beganAt, now }: Period, count
     State: counts ? serviceState(timeline) : memberState(timeline),
     StateSince: timeOfSeconds(past(stateSince(timeline))),
     OutageSince: outage === undefined ? undefined : timeOfSeconds(past(outage)),
+    IncidentSince: timeline.incidentSince ? timeOfSeconds(past(timeline.incidentSince)) : undefined,
     Instances: counts && countsJson(counts),
     Gone: timeline.loss && isCausedByLoss(timeline, counts) ? lossJson(timeline.loss) : undefined,
   }

@@ -117,7 +117,7 @@ export const timeline = record({
   /** The most recent failures, oldest first. See flapping.ts. */
   failures: optional(field('Failures', list(failure))),
   flappingSince: optional(field('FlappingSince', count)),
-  /** Only services have the last five fields (but see restore.ts). A service with a loss and no instances is gone. */
+  /** Only services have the next five fields (but see restore.ts). A service with a loss and no instances is gone. */
   loss: optional(field('Loss', orNil(loss))),
   flappingInstance: optional(field('FlappingInstance', orNil(flappingInstance))),
   /** When a failure left the service without a healthy instance, unless it has been healthy or in maintenance since. Use `outageOf`. */
@@ -126,6 +126,8 @@ export const timeline = record({
   earlierLosses: optional(field('EarlierLosses', list(loss))),
   /** The service is in maintenance only because an instance has left that no operator had drained. */
   isUnplanned: optional(field('Unplanned', flag)),
+  /** Only for a service or a node that fails. See incident-start.ts. */
+  incidentSince: optional(field('IncidentSince', count)),
 })
 export type Timeline = TypeOf<typeof timeline>
 

@@ -1,6 +1,7 @@
 /** Derives a service's timeline from the timelines of its instances. Pure. */
 import { continued, type EntryContext, type Observation } from './continuation.ts'
 import { changedAt, isOver, steadyAfter } from './flapping.ts'
+import { withIncidentStart } from './incident-start.ts'
 import type { Loss, Status, Timeline } from './records.ts'
 import { isGone, isHealthy, lossesOf, outageOf, outageSince } from './states.ts'
 
@@ -42,7 +43,7 @@ export function serviceAfter(
   const outage = outageAfter(old, next, loss, moment)
   const earlierLosses = loss && moment.hasOutages ? lossesBefore(loss, old) : []
   const isUnplanned = status === 'maintenance' && (old.isUnplanned || change?.leftUndrained)
-  return {
+  const after = {
     ...next,
     ...(loss && { loss }),
     ...(flappingInstance && { flappingInstance }),
@@ -50,6 +51,7 @@ export function serviceAfter(
     ...(earlierLosses.length > 0 && { earlierLosses }),
     ...(isUnplanned && { isUnplanned }),
   }
+  return withIncidentStart(old, after, moment)
 }
 
 /** A starting instance is not a recovery, so the outage continues. */

@@ -1,4 +1,5 @@
 /** The replicated history. Once a limit is set, it is updated in the same log entry as the catalog. */
+import { level11 } from '../../base/format-level.ts'
 import { ruleLevels } from '../../state/rule-levels.ts'
 import {
   customTable,
@@ -197,6 +198,7 @@ function recordingOf(state: StateWriter, index: number): Recording | undefined {
     hasOutages,
     hasDepartures,
     hasRegisteredLabels,
+    hasIncidents: state.formatLevel >= level11,
     time,
   }
 }

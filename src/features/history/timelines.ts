@@ -11,6 +11,7 @@ import {
   type Observation,
   type Revision,
 } from './continuation.ts'
+import { withIncidentStart } from './incident-start.ts'
 import type { Loss, Status, Timeline } from './records.ts'
 import { Removed } from './removed.ts'
 import { absentService, serviceAfter, type InstanceChange } from './service-timeline.ts'
@@ -97,7 +98,7 @@ export class Timelines implements CustomStore {
     loss?: Loss,
   ): readonly Revision[] {
     const before = old ?? this.#removed.take(seen)
-    const after = continued(before, seen, moment)
+    const after = withIncidentStart(before, continued(before, seen, moment), moment)
     if (old) this.#release(old)
     if (seen.status === '') this.#remove(after)
     else this.#set(after)

@@ -2,16 +2,17 @@
 import { noteAllBelow } from '../../access/read-scopes.ts'
 import { ownerOf, type Call } from '../../api/call.ts'
 import { read, type RegistryContext } from '../../api/reading/registry-context.ts'
-import { seesAuthorOf, seesNode, seesNodes, visibleRecordsBelow } from '../../api/reading/visibility.ts'
-import { failure } from '../../base/failure.ts'
+import { seesNode, seesNodes, visibleRecordsBelow } from '../../api/reading/visibility.ts'
 import { fairSemaphore, runSteps, type Steps } from '../../base/steps.ts'
 import { encodeRows } from '../../consul-json/encode.ts'
 import { timeOfSeconds } from '../../consul-json/kv.ts'
 import type { Authorizer } from '../../ports/access.ts'
 import type { ApiReply } from '../../ports/request.ts'
-import { authorJson } from '../../state/author.ts'
 import type { KeyEdit } from '../../state/reader.ts'
+import { wholeNumber } from '../history/parameters.ts'
+import { beginningHeader, searchOf } from '../history/search.ts'
 import { entriesOf } from './folder.ts'
+import { accessToNames, editJson, shownEdit } from './key-edits.ts'
 import { elections, type Election } from './tables.ts'
 
 const pageSize = { default: 100, min: 1, max: 10_000 }
@@ -45,33 +46,41 @@ export async function listPeers(context: RegistryContext, call: Call): Promise<A
   return (await import('./list-peers.ts')).listPeers(context, call)
 }
 
+export async function listChangesBefore(context: RegistryContext, call: Call): Promise<ApiReply> {
+  return (await import('./changes-before.ts')).listChangesBefore(context, call)
+}
+
 export function listKeyChanges(context: RegistryContext, call: Call): Promise<ApiReply> {
-  const limit = limitOf(call)
-  const access = call.rights.isListingRestricted ? 'list' : 'read'
-  noteAllBelow(call.rights.authorizer, 'key', '')
+  const { query, rights } = call
+  const limit = wholeNumber(query, 'limit', pageSize) ?? pageSize.default
+  const search = searchOf(query)
+  const access = accessToNames(rights)
+  noteAllBelow(rights.authorizer, 'key', '')
   let isPartial = false
   function* newest(edits: Iterable<KeyEdit>, viewer?: Authorizer): Steps<KeyEdit[]> {
     const found: KeyEdit[] = []
-    for (const edit of edits) {
+    for (const each of edits) {
       if (found.length === limit) break
-      if (!viewer || viewer.allows('key', access, edit.key)) {
-        const seesAuthor = !viewer || seesAuthorOf(edit.key, viewer)
-        found.push(seesAuthor ? edit : { ...edit, author: undefined })
-      } else isPartial = true
+      // Only what the viewer sees is searched, or a search would reveal hidden names and authors.
+      const edit = shownEdit(each, rights, viewer)
+      isPartial ||= !edit
+      if (edit && search.finds(() => [edit.key, edit.kind, edit.author])) found.push(edit)
       yield
     }
     return found
   }
   return read(context, call, {
     query: context.registry.state.kvEdits(),
-    form: `${limit} ${access}`,
+    form: `${limit} ${access} ${search.form}`,
     visible: {
       isOpenTo: (viewer) =>
         viewer.allowsAllBelow('key', access, '') && viewer.allowsAllBelow('acl', 'read', ''),
       partFor: async (edits, viewer) => runSteps(newest(edits, viewer)),
       lacksRows: () => isPartial,
     },
-    encode: async (edits) => encodeRows(await runSteps(newest(edits), limit), editText),
+    headers: () => beginningHeader(context.registry.state.oldestVersionAt),
+    encode: async (edits) =>
+      encodeRows(await runSteps(newest(edits)), (edit) => JSON.stringify(editJson(edit))),
   })
 }
 
@@ -95,17 +104,4 @@ export function readFolder(context: RegistryContext, call: Call): Promise<ApiRep
         return encodeRows(entries, (entry) => JSON.stringify(entry))
       }),
   })
-}
-
-function editText({ key, index, writtenAt, kind, author }: KeyEdit): string {
-  const shown = { Index: index, Time: timeOfSeconds(writtenAt), Key: key, Kind: kind }
-  return JSON.stringify({ ...shown, Author: author === undefined ? undefined : authorJson(author) })
-}
-
-function limitOf({ query }: Call): number {
-  const text = query.first('limit') || String(pageSize.default)
-  const limit = /^\d+$/.test(text) ? Number(text) : 0
-  if (limit >= pageSize.min && limit <= pageSize.max) return limit
-  const remedy = `use a whole number from ${pageSize.min} to ${pageSize.max}`
-  throw failure('api.bad-request', { reason: `invalid limit ${JSON.stringify(text)}; ${remedy}` })
 }

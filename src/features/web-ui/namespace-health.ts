@@ -87,11 +87,8 @@ function* inHistory(state: StateReader, viewer: Authorizer | undefined): Steps<F
     yield
     if (viewer && !seesService(viewer, each.serviceName)) continue
     const now = momentaryState(each)
-    services.push({
-      name: each.serviceName,
-      state: serviceState(each),
-      isDown: now === 'down' || now === 'gone',
-    })
+    const isDown = now === 'down' || now === 'gone'
+    services.push({ name: each.serviceName, state: isDown ? now : serviceState(each), isDown })
   }
   const nodes = timelines
     .nodes()

@@ -22,6 +22,17 @@ export const webUiRoutes: readonly FeatureRoute<WebUiApi, RegistryContext>[] = [
     permission: 'by-record',
     exposes: ['/v1/peerings', '/v1/health/service/'],
   }),
+  get('/v1/internal/ui/changes-before', (api) => api.listChangesBefore, {
+    namespaces: 'each',
+    permission: 'by-record',
+    exposes: [
+      '/v1/kv/',
+      '/v1/config/',
+      '/v1/connect/intentions',
+      '/v1/catalog/service/',
+      '/v1/health/service/',
+    ],
+  }),
   ...sharing({ namespaces: 'each', permission: 'by-record', exposes: ['/v1/kv/'] }, [
     get('/v1/internal/ui/key-changes', (api) => api.listKeyChanges),
     get('/v1/internal/ui/folder', (api) => api.readFolder),

@@ -68,6 +68,9 @@ test.each([
   ['before=5&limit=2', [4, 3]],
   ['after=2&limit=2', [4, 3]],
   ['after=7', []],
+  ['search=REFUSED&limit=1', [5]],
+  ['search=critical+db', [7]],
+  ['search=refused|registration+web', [5, 2]],
 ])('?%s selects the entries %j', async (query, expected) => {
   expect(await historyApi().ids(query)).toEqual(expected)
 })
@@ -254,4 +257,16 @@ test('the leader writes an entry when a start is overdue, and none before or aft
     [1, 'critical'],
     [1, 'critical'],
   ])
+})
+
+test('a response says from when no entry is missing', async () => {
+  const { get, write } = historyApi()
+  const from = async () => (await get('history?search=nothing')).headers['X-Proconsul-History-From']
+  expect(await from()).toBe('2023-11-14T22:13:31Z')
+  write(limitTo(20_000))
+  for (let at = 0; at < 200; at++) write(instance('web-1', at % 2 ? 'critical' : 'passing'))
+  const all = (await get('history?states')).json as EntryJson[]
+  const oldestUnbroken = all.findLast(({ ID }, at) => ID === (all[0]?.ID ?? 0) - at)
+  expect(oldestUnbroken).not.toBe(all.at(-1))
+  expect(await from()).toBe(oldestUnbroken?.Time)
 })

@@ -50,6 +50,34 @@ test('a token sees the changes of keys that it may read, and the authors of thos
   expect(await rows('', 'key-changes')).toEqual([])
 })
 
+test('a search finds a change behind any number of others, but no hidden name or author', async () => {
+  const { put, rows } = world()
+  for (const key of ['shop/own', 'shop/old', 'secret/own']) put(key, 'x')
+  for (let at = 0; at < 200; at++) put(`shop/${at}`, 'x')
+  const found = async (token: string, search: string) =>
+    (await rows(token, `key-changes?limit=5&search=${search}`)).map(({ Key }) => Key)
+  expect(await found('root', 'OWN+created')).toEqual(['secret/own', 'shop/own'])
+  expect(await found('shop', 'own|old')).toEqual(['shop/old', 'shop/own'])
+  expect(await found('shop', 'deploy')).toEqual(['shop/own'])
+})
+
+test('the changes before an incident are found by time and name, among those that the token may see', async () => {
+  const { put, rows, as } = world()
+  for (const key of ['shop/billing.yaml', 'secret/billing', 'shop/billings']) put(key, 'x')
+  for (let at = 0; at < 100; at++) put(`shop/${at}`, 'x')
+  const [{ Time: at } = {}] = await rows('root', 'key-changes')
+  for (let later = 0; later < 20; later++) put(`shop/billing/${later}`, 'x')
+  const found = async (token: string) =>
+    ((await as(token, `changes-before?at=${at}&name=billing`)).json as { Keys: { Key: string }[] }).Keys.map(
+      ({ Key }) => Key,
+    )
+  const last = [99, 98, 97, 96, 95, 94, 93, 92].map((name) => `shop/${name}`)
+  expect(await found('root')).toEqual([...last, 'secret/billing', 'shop/billing.yaml'])
+  expect(await found('shop')).toEqual([...last, 'shop/billing.yaml'])
+  expect((await as('root', 'changes-before?at=soon')).text).toContain('invalid at "soon"')
+  expect((await as('root', `changes-before?${'name=a&'.repeat(101)}`)).text).toContain('at most 100')
+})
+
 test('where listing needs a permission of its own, reading reveals no names', async () => {
   const { put, rows, as } = world(true)
   put('shop/other', 'x')

@@ -22,6 +22,8 @@ export interface ServiceVertex {
   readonly Instances?: Health
   /** The health of its sidecars, if it has any. */
   readonly Proxies?: Health
+  /** The caller may not see all of these, so `State` may be too good. */
+  readonly Hidden?: 'instances' | 'proxies'
   /** The metadata that most of its instances share. Only in the whole graph. */
   readonly Meta?: Readonly<Record<string, string>>
 }

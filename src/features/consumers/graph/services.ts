@@ -66,6 +66,8 @@ export interface Services {
   readonly placed: readonly Placed[]
   /** The case-folded names with instances that the caller may not see. */
   readonly hidden: ReadonlySet<string>
+  /** Likewise, those with such sidecars. */
+  readonly hiddenBehind: ReadonlySet<string>
 }
 
 export interface Placed {
@@ -80,7 +82,7 @@ export interface Placed {
 export function* servicesIn(state: StateReader, rights: Rights, withMeta: boolean): Steps<Services> {
   const byName = new Map<string, Service>()
   const placed: Placed[] = []
-  const hidden = new Set<string>()
+  const [hidden, hiddenBehind] = [new Set<string>(), new Set<string>()]
   const named = (name: string): Service => {
     const known = byName.get(foldCase(name))
     if (known) return known
@@ -105,22 +107,23 @@ export function* servicesIn(state: StateReader, rights: Rights, withMeta: boolea
           nodeAddress: node.address,
           ownAddress,
         })
-      if (!rights.allows('node', 'read', node.name) || !rights.allows('service', 'read', service.name))
+      if (!rights.allows('node', 'read', node.name) || !rights.allows('service', 'read', service.name)) {
         hidden.add(name)
-      else if (behind === undefined) addInstance(named(service.name), instance, timelines)
+        if (behind !== undefined) hiddenBehind.add(foldCase(behind))
+      } else if (behind === undefined) addInstance(named(service.name), instance, timelines)
       else addProxy(named(behind), instance, timelines)
       yield
     }
   }
-  return { byName, placed, hidden }
+  return { byName, placed, hidden, hiddenBehind }
 }
 
 /** A partial view of its instances must not make a service look down or absent. */
 export function healthOf(
   name: string,
-  { byName, hidden }: Services,
+  { byName, hidden, hiddenBehind }: Services,
   { state, rights }: { readonly state: StateReader; readonly rights: Rights },
-): Pick<ServiceVertex, 'Kind' | 'State' | 'Instances' | 'Proxies' | 'Meta'> {
+): Pick<ServiceVertex, 'Kind' | 'State' | 'Instances' | 'Proxies' | 'Meta' | 'Hidden'> {
   const { kind: Kind = '', instances = new Tally(), proxies, meta } = byName.get(foldCase(name)) ?? {}
   const Meta = meta?.json
   const counted = {
@@ -128,10 +131,11 @@ export function healthOf(
     Instances: instances.json,
     ...(proxies && { Proxies: proxies.json }),
     ...(Meta && { Meta }),
+    ...(hiddenBehind.has(foldCase(name)) && { Hidden: 'proxies' as const }),
   }
   if (hidden.has(foldCase(name)))
     return instances.state === 'passing' || instances.state === 'degraded'
-      ? { ...counted, State: instances.state }
+      ? { ...counted, State: instances.state, Hidden: 'instances' }
       : { Kind }
   const timelines = state.store(historyTimelines).current()
   const timeline = timelines.service(name) ?? timelines.gone(name)

@@ -15,6 +15,10 @@ export class ChangeLog implements CustomStore {
     this.#report = report
   }
 
+  get oldest(): TrafficChange | undefined {
+    return this.#changes[0]
+  }
+
   append(change: TrafficChange, bytesMax: number): void {
     this.load(change)
     this.#report(change.createIndex, change.time + bytesOf(change))

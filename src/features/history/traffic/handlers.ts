@@ -13,6 +13,7 @@ import { isEntryKind } from '../../mesh/entries/entry.ts'
 import { seesEntry } from '../../mesh/entries/rights.ts'
 import { sees } from '../../overrides/visibility.ts'
 import { pointInTime, selectionOf, wholeNumber } from '../parameters.ts'
+import { beginningHeader, searchOf } from '../search.ts'
 import { historyLimit, limitKey, trafficChanges } from '../tables.ts'
 import { changesMax } from './change-log.ts'
 import { trafficChangeFields, trafficChangeJson, type TrafficChange } from './record.ts'
@@ -26,18 +27,21 @@ export async function readTrafficChanges(context: RegistryContext, call: Call): 
   const [since = 0, until = Infinity] = ['since', 'until'].map((name) => pointInTime(query, name, now))
   const limit = wholeNumber(query, 'limit', pageSize) ?? pageSize.default
   const filter = filterOf(query, trafficChangeFields)
+  const search = searchOf(query)
   const { form, concerns } = subjectsIn(query)
   const isWanted = (change: TrafficChange): boolean =>
     change.time >= since && change.time <= until && concerns(change)
   const reply = await read(context, call, {
     query: state.store(trafficChanges).query((log) => log.copy().filter(isWanted).reverse()),
-    form: JSON.stringify([form, since, until, limit, filter.form]),
+    form: JSON.stringify([form, since, until, limit, filter.form, search.form]),
     visible: visibleChanges,
+    headers: () => beginningHeader(state.store(trafficChanges).current().oldest?.time),
     async encode(changes) {
       // A filter fails on a field that is absent.
       const matches = (change: TrafficChange): boolean =>
-        filter.keep(trafficChangeJson({ ...change, author: change.author || '\n' }))
-      const found = filter.form === '' ? changes : await filterInSteps(changes, matches)
+        search.finds(() => textsOf(change)) &&
+        (filter.form === '' || filter.keep(trafficChangeJson({ ...change, author: change.author || '\n' })))
+      const found = filter.form + search.form === '' ? changes : await filterInSteps(changes, matches)
       return encodeCached(found.slice(0, limit), trafficChangeJson, { keep: () => true })
     },
   })
@@ -45,6 +49,11 @@ export async function readTrafficChanges(context: RegistryContext, call: Call): 
   // An empty list would claim that nothing has changed.
   const reason = 'the cluster keeps no history; set limits.health_history_size above 0 on the servers'
   throw failure('api.not-found', { reason })
+}
+
+function textsOf(change: TrafficChange): readonly string[] {
+  const { kind, action, entryKind, name, source, node, serviceId, fields, from, to, reason, author } = change
+  return [kind, action, entryKind, name, source, node, serviceId, ...fields, from, to, reason, author]
 }
 
 /** Selects changes by `?service`, `?node` and `?instance`. */
@@ -74,7 +83,7 @@ function isShown(viewer: Authorizer, { kind, entryKind, name, node, serviceId }:
   return isEntryKind(ofEntry) && seesEntry(viewer, { kind: ofEntry, name })
 }
 
-const visibleChanges: Visibility<readonly TrafficChange[]> = {
+export const visibleChanges: Visibility<readonly TrafficChange[]> = {
   isOpenTo: (viewer) =>
     (['acl', 'operator', 'mesh', 'node', 'service', 'intention'] as const).every((resource) =>
       viewer.allowsAllBelow(resource, 'read', ''),
