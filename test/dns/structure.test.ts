@@ -120,7 +120,7 @@ describe('an instance whose address is one of our names', () => {
   )
 })
 
-test.each(['http://10.0.0.1', '10.1.2.3:8080', '[fd00::5]', '10.1.2.300', 'a b.example.org'])(
+test.each(['http://10.0.0.1', '10.1.2.3:8080', '[fd00::5]:80', '10.1.2.300', 'a b.example.org'])(
   'an instance with the address %s has no records, and does not hide others',
   async (Address) => {
     const { register, ask } = dnsWorld()

@@ -5,7 +5,6 @@
  */
 import { closeSync } from 'node:fs'
 import { promisify } from 'node:util'
-import type { Clock } from '../../base/clock.ts'
 import { loadDatagramCalls } from '../../base/node-internals/libc.ts'
 import type { Stop } from '../../base/stop.ts'
 import { childProcess } from '../../base/system/child-process.ts'
@@ -28,14 +27,15 @@ export const notifyReady = (socket: string): Promise<void> => notify(socket, 'RE
  * By default, systemd allows 90 s for a start. The wait for the host's name alone may take two minutes, and the agent
  * would be killed at every attempt. `notifyReady` reports a socket that does not work.
  */
-export function extendStartTimeout(socket: string, clock: Pick<Clock, 'after'>): Stop {
-  let stop: Stop | undefined
-  const extend = (left: number): void => {
+export function extendStartTimeout(socket: string): Stop {
+  let extensions = 0
+  const extend = (): void => {
     notify(socket, `EXTEND_TIMEOUT_USEC=${extensionMs * 1_000}`).catch(() => {})
-    if (left > 1) stop = clock.after(extendEveryMs, () => extend(left - 1))
+    if (++extensions === extensionsMax) clearInterval(timer)
   }
-  extend(extensionsMax)
-  return () => stop?.()
+  const timer = setInterval(extend, extendEveryMs)
+  extend()
+  return () => clearInterval(timer)
 }
 
 async function notify(socket: string, text: string): Promise<void> {

@@ -5,7 +5,6 @@ import { openNodeId } from '../../boot/identity.ts'
 import { agentFlagsOf, configLoader, loadConfig, type Loaded } from '../../config/load.ts'
 import { schema } from '../../features/features.ts'
 import { isFailure } from '../../base/failure.ts'
-import { systemClock } from '../../agent/system-clock.ts'
 import { runAgent, type AgentRun } from '../agent/agent-run.ts'
 import { extendStartTimeout } from '../agent/service-manager.ts'
 import { banner } from '../agent/banner.ts'
@@ -34,7 +33,7 @@ export const agent: Command = {
     const first = load(thisHost())
     if (first.help) return 'help'
     const { NOTIFY_SOCKET: systemd } = cli.environment
-    const stopExtending = systemd ? extendStartTimeout(systemd, systemClock) : () => {}
+    const stopExtending = systemd ? extendStartTimeout(systemd) : () => {}
     return start({ argv, load, first, onStarted: stopExtending }, cli).finally(stopExtending)
   },
 }

@@ -5,7 +5,6 @@ import { join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { extendStartTimeout, notifyReady } from '../../../src/cli/agent/service-manager.ts'
 import { eventually } from '../../support/eventually.ts'
-import { ManualClock } from '../../support/manual-clock.ts'
 
 /** What systemd does: a socket for datagrams in the file system. */
 function listen(path: string): () => string {
@@ -38,19 +37,20 @@ test('a starting agent keeps asking systemd for more time, until it is ready or 
   const folder = mkdtempSync(join(tmpdir(), 'proconsul-notify-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
   const heard = listen(join(folder, 'socket'))
-  const clock = new ManualClock()
-  const stop = extendStartTimeout(join(folder, 'socket'), clock)
+  vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] })
+  onTestFinished(() => void vi.useRealTimers())
+  const stop = extendStartTimeout(join(folder, 'socket'))
   for (let round = 0; round < 3; round++) {
     expect(await eventually('systemd hears of it', heard)).toBe('EXTEND_TIMEOUT_USEC=300000000')
-    clock.advance(30_000)
+    vi.advanceTimersByTime(30_000)
   }
   await eventually('the last message arrives', heard)
   stop()
-  expect(clock.pending).toBe(0)
+  expect(vi.getTimerCount()).toBe(0)
 
-  extendStartTimeout(join(folder, 'none'), clock)
-  for (let minute = 0; minute < 60; minute += 0.5) clock.advance(30_000)
-  expect(clock.pending).toBe(0)
+  extendStartTimeout(join(folder, 'none'))
+  vi.advanceTimersByTime(3_600_000)
+  expect(vi.getTimerCount()).toBe(0)
 })
 
 test('a release of Node.js that cannot call the system lets systemd-notify do it', async () => {
