@@ -57,6 +57,15 @@ export function forPrograms(environment: Environment): Environment {
   return restored
 }
 
+/** For a child process that is Proconsul too: after `forPrograms`, the variables are still set aside. */
+export const forOurselves = (environment: Environment): Environment =>
+  Object.fromEntries(
+    Object.entries(environment).map(([name, value]) => [
+      name.startsWith(prefix) ? prefix + name : name,
+      value,
+    ]),
+  )
+
 export const defaultHeapOption = '--max-old-space-size-percentage=75'
 
 const heapOptionsIn = (options = ''): string[] =>

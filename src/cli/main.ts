@@ -10,6 +10,7 @@ import {
   nameProcess,
   skipThreadsAtExit,
 } from './own-process.ts'
+import { isGuard, runGuard } from './program-guard.ts'
 import { startProgram } from './program.ts'
 import { runCommandLine } from './run.ts'
 import { openOutput } from '../log/standard-output.ts'
@@ -22,6 +23,7 @@ if (process.argv[2] === 'agent') correctHeapLimit()
 setAside(process.env, readLater)
 // Node.js has already opened our compile cache, and child processes must not write to it.
 delete process.env['NODE_COMPILE_CACHE']
+if (isGuard()) process.exit(await runGuard())
 
 /** An agent keeps running when its log fails, and so do the daemons of the mesh. For most commands the output is the purpose. */
 const isAgent =

@@ -1,8 +1,10 @@
 import type { ChildProcess } from 'node:child_process'
 import { isatty } from 'node:tty'
 import type { CliEnvironment } from './environment.ts'
-import { system } from '../base/system/system.ts'
-import { markVariable, ProcessTree } from './process-tree.ts'
+import { system, type Argv, type Environment } from '../base/system/system.ts'
+import { ownProcess } from '../base/system/process-table.ts'
+import { ifPossible, markVariable, ProcessTree, type TreeOrigin } from './process-tree.ts'
+import { guardAsParent, guardFromOutside } from './program-guard.ts'
 
 export interface Program {
   readonly command: string
@@ -13,6 +15,8 @@ export interface Program {
   readonly withInput: boolean
   /** Text to pass as the program's standard input, instead of inheriting ours. */
   readonly input?: string
+  /** Until `release`, it and its descendants end if we are killed. */
+  readonly diesWithUs?: boolean
 }
 
 export interface RunningProgram {
@@ -28,6 +32,8 @@ export interface RunningProgram {
   isRunning(): boolean
   /** Whether it died of this signal, or of any. */
   wasKilled(by?: NodeJS.Signals): boolean
+  /** What is left of it may now outlive us. */
+  release(): void
 }
 
 interface SpawnSettings {
@@ -73,12 +79,16 @@ export function passSignals(
 
 /** Inherits our standard output and error. */
 export function startProgram(program: Program): RunningProgram {
+  let running: Omit<RunningProgram, 'release'> | undefined
   try {
     const mark = program.withInput && hasTerminal() ? crypto.randomUUID() : undefined
     const child = spawnProgram(program, mark)
-    if (program.withInput && !mark) killOnOurDeath(child)
-    return follow(child, program, mark)
+    const origin = { pid: child.pid, group: mark ? ownProcess()?.group : child.pid, mark }
+    running = follow(child, program, origin)
+    const needsGuard = program.diesWithUs && child.pid !== undefined && !isWindows
+    return { ...running, release: needsGuard ? guardFromOutside(origin) : () => {} }
   } catch (error) {
+    running?.signal('SIGKILL')
     return {
       pid: undefined,
       ended: Promise.resolve(notStarted(error as Error)),
@@ -86,52 +96,38 @@ export function startProgram(program: Program): RunningProgram {
       terminateOrphans: () => {},
       isRunning: () => false,
       wasKilled: () => false,
+      release: () => {},
     }
   }
 }
 
 const notStarted = ({ message }: Error): string => `it could not be started: ${message}`
 
+const isWindows = process.platform === 'win32'
+
 const hasTerminal = (): boolean => [0, 1, 2].some((descriptor) => isatty(descriptor))
 
 /** `mark` is set if the program must stay in our process group. */
 function spawnProgram(
-  { command, args, environment, withInput, input }: Program,
+  { command, args, environment, withInput, input, diesWithUs }: Program,
   mark: string | undefined,
 ): ChildProcess {
-  return system.programs.spawn([command, ...args], {
-    env: { ...process.env, ...environment, ...(mark && { [markVariable]: mark }) },
+  const argv: Argv = [command, ...args]
+  const all: Environment = { ...process.env, ...environment, ...(mark && { [markVariable]: mark }) }
+  const started = diesWithUs && isWindows ? guardAsParent(argv, all) : { argv, environment: all }
+  return system.programs.spawn(started.argv, {
+    env: started.environment,
     stdio: [input !== undefined ? 'pipe' : withInput ? 'inherit' : 'ignore', 'inherit', 'inherit'],
     // A process group can be terminated as a whole, but cannot read from the terminal.
     detached: !mark,
   })
 }
 
-/**
- * A program that reads our input must die when our process group is killed, as by `timeout -s KILL`. Inside that group, it would also
- * get the hangups that nohup holds off. So a shell outside of it waits for our end of a pipe to close.
- */
-function killOnOurDeath(child: ChildProcess): void {
-  if (child.pid === undefined || process.platform === 'win32') return
-  try {
-    const guard = system.programs.spawn(['/bin/sh', '-c', `read _; kill -s KILL -- -${child.pid}`], {
-      stdio: ['pipe', 'ignore', 'ignore'],
-      detached: true,
-    })
-    guard.on('error', () => {}).unref()
-    if (guard.pid === undefined) return
-    // After a signal, its descendants may still be in their grace period.
-    child.once('exit', (_, signal) => signal ?? guard.kill('SIGKILL'))
-  } catch {
-    // The program is running, and must be supervised anyway.
-  }
-}
-
 function follow(
   child: ChildProcess,
   { withInput, input }: Program,
-  mark: string | undefined,
-): RunningProgram {
+  origin: TreeOrigin,
+): Omit<RunningProgram, 'release'> {
   // Many programs exit before they have read all of their input.
   child.stdin?.on('error', () => {})
   child.stdin?.end(input)
@@ -142,8 +138,8 @@ function follow(
       else resolve(signal === null ? `exit status ${code}` : `signal: ${signal}`)
     })
   })
-  const tree = new ProcessTree(child, mark)
   const hasExited = (): boolean => child.exitCode !== null || child.signalCode !== null
+  const tree = new ProcessTree(origin, () => !hasExited())
   /** A supervisor stops these itself, in its own order. */
   let unreached = new Set<string>()
   return {
@@ -154,11 +150,11 @@ function follow(
     signal(name) {
       // Any signal may end a parent, so the scan comes first.
       const members = tree.scan()
-      const toGroup = !withInput || (!mark && name === 'SIGKILL')
+      const toGroup = !withInput || (!origin.mark && name === 'SIGKILL')
       if (toGroup || !hasExited())
         ifPossible(() => system.programs.signal(child, name, toGroup ? 'group' : 'process'))
       const others = members.filter(({ pid, group }) => (toGroup ? group : pid) !== child.pid)
-      if (name === 'SIGKILL') for (const { pid } of others) ifPossible(() => process.kill(pid, name))
+      if (name === 'SIGKILL') tree.kill()
       if (name === 'SIGTERM') unreached = new Set(others.map(({ identity }) => identity))
     },
     terminateOrphans() {
@@ -167,14 +163,5 @@ function follow(
       for (const { pid, parent, identity } of members)
         if (!pids.has(parent) && unreached.delete(identity)) ifPossible(() => process.kill(pid, 'SIGTERM'))
     },
-  }
-}
-
-/** The process may have exited, or belong to another user, as under sudo. */
-function ifPossible(signal: () => void): void {
-  try {
-    signal()
-  } catch (error) {
-    if (!['ESRCH', 'EPERM'].includes((error as NodeJS.ErrnoException).code ?? '')) throw error
   }
 }

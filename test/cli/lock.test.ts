@@ -77,6 +77,7 @@ class FakeProgram {
       signal,
       isRunning: () => this.#isRunning,
       wasKilled: () => false,
+      release: () => {},
       terminateOrphans: () => {},
     }
   }
@@ -238,7 +239,7 @@ test('a request to stop ends the program and frees the lock at once', async () =
   const { program, outcome } = start('a work', { onStop: (run) => void stop.promise.then(run) })
   const running = await program()
   stop.resolve('SIGINT')
-  expect((await outcome).code).toBe(0)
+  expect((await outcome).code).toBe(1)
   expect(running.signals[0]).toBe('SIGINT')
   expect([keys(), registry.state.lockDelays().run().value]).toEqual([[], []])
 })

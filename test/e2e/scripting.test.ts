@@ -65,7 +65,7 @@ async function start(line: string, { detached = false } = {}) {
   })
   const lose = () => command('kv', 'delete', `${JOB}/.lock`)
   const parent = Number(shell(`cut -d ' ' -f 4 /proc/${pid}/stat`).stdout)
-  return { child, parent, exited, lose, isRunning, notes: () => words().slice(1).join(' ') }
+  return { child, job: JOB, parent, exited, lose, isRunning, notes: () => words().slice(1).join(' ') }
 }
 
 describe.runIf(process.platform === 'linux')('on Linux', () => {
@@ -93,7 +93,7 @@ describe.runIf(process.platform === 'linux')('on Linux', () => {
     async (rest) => {
       const { child, exited, notes } = await start(`./consul lock ${rest}`)
       child.kill('SIGTERM')
-      expect([await exited, notes()]).toEqual([0, 'SIGTERM saved'])
+      expect([await exited, notes()]).toEqual([1, 'SIGTERM saved'])
     },
   )
 
@@ -116,7 +116,7 @@ describe.runIf(process.platform === 'linux')('on Linux', () => {
   test.each(['lock', 'lock -pass-stdin'])('%s lets a supervisor stop its own children', async (lock) => {
     const { child, exited, notes } = await start(`./consul ${lock} -shell=false $JOB sh supervisor.sh`)
     child.kill('SIGTERM')
-    expect([await exited, notes()]).toEqual([0, 'SIGUSR2 SIGTERM saved'])
+    expect([await exited, notes()]).toEqual([1, 'SIGUSR2 SIGTERM saved'])
   })
 
   test('a descendant that outlasts the grace period of a lost lock is killed', async () => {
@@ -134,15 +134,24 @@ describe.runIf(process.platform === 'linux')('on Linux', () => {
     expect(notes()).toContain('saved')
   })
 
-  test('with -pass-stdin, killing the process group of lock kills the program', async () => {
-    const { child, notes, isRunning } = await start('./consul lock -pass-stdin -shell=false $JOB $WORKER', {
-      detached: true,
-    })
-    child.kill('SIGUSR2')
-    await eventually('it is supervised', notes)
-    process.kill(-Number(child.pid), 'SIGKILL')
+  const onTerminal = (line: string): string =>
+    `script -qec '${line} & echo $! >$JOB.pid; sleep 120' /dev/null`
+  test.for([
+    ['lock', '$JOB "$WORKER; true"'],
+    ['lock', '$JOB "($WORKER &); sleep 120"'],
+    ['lock', '$JOB "timeout 120 $WORKER; true"'],
+    ['lock', '-pass-stdin $JOB "setsid $WORKER; true"'],
+    ['its process group', '$JOB "$WORKER; true"'],
+    ['its process group', '-pass-stdin -shell=false $JOB $WORKER'],
+    ['lock on a terminal', '-pass-stdin $JOB "($WORKER &); sleep 120"'],
+  ])('SIGKILL to %s ends the program of lock %s', async ([target, rest], { skip }) => {
+    const hasTerminal = target === 'lock on a terminal'
+    if (hasTerminal && !existsSync('/usr/bin/script')) skip()
+    const line = `./consul lock ${rest}`
+    const { child, job, isRunning } = await start(hasTerminal ? onTerminal(line) : line, { detached: true })
+    const pid = hasTerminal ? Number(readFileSync(join(cwd, `${job}.pid`), 'utf8')) : Number(child.pid)
+    process.kill(target === 'its process group' ? -pid : pid, 'SIGKILL')
     await eventually('it has ended', () => !isRunning())
-    expect(notes()).toBe('SIGUSR2')
   })
 
   test.each(['lock', 'lock -pass-stdin'])(

@@ -179,6 +179,17 @@ await step('lock ends its program when the lock is lost', async () => {
   await eventually('it has ended', async () => !(await listens(9002)))
 })
 
+await step('a killed lock takes its program with it', async () => {
+  assert.match(
+    await wine.run([exe, 'lock', '-child-exit-code', 'jobs/a', 'exit 3'], { code: 2, environment }),
+    /status 3/,
+  )
+  const lock = wine.start([exe, 'lock', 'jobs/killed', node, 'C:\\listen.js', '9004'], environment)
+  await eventually('the program runs', () => listens(9004))
+  lock.kill('SIGKILL')
+  await eventually('it has ended', async () => !(await listens(9004)))
+})
+
 await step('watch and exec run their lines in cmd.exe', async () => {
   await command('kv', 'put', 'colour', 'blue')
   const watch = wine.start(

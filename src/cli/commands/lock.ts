@@ -161,6 +161,9 @@ class LockRunner {
       if (outcome === 'lost') throw new CliError('Lock lost: the program was ended early')
       await contest.release(session.id)
       this.#report((await contest.cleanUp()) ? 'Cleanup succeeded' : 'Cleanup aborted, lock in use')
+      // On a terminal, Ctrl-C may end the program before we hear of it.
+      if (this.#stop.signal.aborted)
+        throw new CliError('Shutdown triggered: the program may not have finished')
       return outcome === 'failed'
     } finally {
       // If the request fails, the session expires after its TTL.
@@ -193,7 +196,7 @@ class LockRunner {
       ...(token !== undefined && { PROCONSUL_FENCING_TOKEN: String(token) }),
     }
     this.#report('Starting handler')
-    const running = cli.startProgram({ ...program, environment })
+    const running = cli.startProgram({ ...program, environment, diesWithUs: true })
     this.#program = running
     const done = new AbortController()
     const outcome = await Promise.race([
@@ -213,6 +216,7 @@ class LockRunner {
         )
       await this.#end(running, graceMs)
     }
+    running.release()
     return outcome
   }
 
