@@ -1,5 +1,6 @@
 import { hostname, networkInterfaces } from 'node:os'
 import { system, type System } from '../base/system/system.ts'
+import type { Variables } from './image-variables.ts'
 
 /** The properties of the host that the configuration depends on. */
 export interface Host {
@@ -10,6 +11,8 @@ export interface Host {
   /** The interface with the default route; undefined if unknown. */
   readonly defaultRoute?: string | undefined
   readonly unsupported?: System['unsupported']
+  /** Of the `agent` command. An embedded agent has none. */
+  readonly variables?: Variables
 }
 
 export interface HostAddress {

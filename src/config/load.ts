@@ -4,6 +4,7 @@ import { readConfigFiles, takeText, type Format, type Pipes } from './config-fil
 import { parseFlags, type FlagTable } from './flags.ts'
 import { foreignSettings } from './foreign-settings.ts'
 import type { Host } from './host.ts'
+import { filesBeforeLocalConfig, missingKeyProblems, takeLocalConfig } from './image-variables.ts'
 import { resolveForRunning } from './reload.ts'
 import { resolveConfig } from './resolve.ts'
 import { Resolver } from './resolver.ts'
@@ -116,12 +117,17 @@ function load({ argv, schema, pipes }: Sources, host: Host, running?: AgentConfi
   if (flags.rest.length > 0) problems.push(`Unexpected extra arguments: [${flags.rest.join(' ')}]`)
   const [lists, others] = partition(Object.entries(given), ([, value]) => Array.isArray(value))
   for (const [key, value] of lists) choices.takeFlag(key, value)
-  readConfigFiles(files, choices, formatOf(format, problems), pipes)
+  const { variables = {} } = host
+  const [earlier, fileFormat] = [filesBeforeLocalConfig(files, variables), formatOf(format, problems)]
+  readConfigFiles(files.slice(0, earlier), choices, fileFormat, pipes)
+  takeLocalConfig(variables, choices)
+  readConfigFiles(files.slice(earlier), choices, fileFormat, pipes)
   for (const [key, value] of others) choices.takeFlag(key, value)
   for (const text of fragments) takeText(text, { choices, name: '-hcl', format: 'hcl' })
   const resolver = new Resolver(choices, { dev, host })
   const asWritten = resolveConfig(resolver)
   const config = running && problems.length === 0 ? resolveForRunning(running, resolver) : asWritten
+  if (!asWritten.gossip.encryptKey) problems.push(...missingKeyProblems(variables))
   if (withoutEffect.size > 0)
     warnings.push(`these settings have no effect in this version: ${[...withoutEffect].join(', ')}`)
   return {

@@ -93,10 +93,7 @@ test("the variables of Consul's image have the same meaning", () => {
   const words = run(['agent', '-client=0.0.0.0'], {
     CONSUL_BIND_INTERFACE: 'eth0',
     CONSUL_CLIENT_INTERFACE: 'eth1',
-    CONSUL_LOCAL_CONFIG: '{"node_name": "from the variable"}',
   })
-  const file = words.find((word) => word.startsWith('-config-file='))?.slice(13) ?? ''
-  expect(readFileSync(file, 'utf8')).toBe('{"node_name": "from the variable"}\n')
   const host = {
     name: 'x',
     addresses: [
@@ -111,7 +108,6 @@ test("the variables of Consul's image have the same meaning", () => {
   const { config, problems } = loadConfig(flags, host, schema)
   expect(problems).toEqual([])
   expect(config).toMatchObject({
-    nodeName: 'from the variable',
     bindHost: '10.0.0.4',
     clientHosts: ['0.0.0.0'],
   })

@@ -67,6 +67,17 @@ export function testInPlaceOfConsul(image: () => string): void {
     expect(await inside(id, 'stat -c %U /consul/data/node-id')).toBe('node')
   })
 
+  test.each([
+    ['consul', 'agent', '-dev'],
+    ['sh', '-c', 'exec consul agent -dev'],
+  ])('the ACLs in CONSUL_LOCAL_CONFIG hold with the command %s', async (...command) => {
+    const acls = '--env=CONSUL_LOCAL_CONFIG={"acl": {"enabled": true, "default_policy": "deny"}}'
+    const id = await start(acls, image(), ...command)
+    await eventually('a write is denied', async () =>
+      (await inside(id, 'curl -s -X PUT 127.0.0.1:8500/v1/kv/a')).includes('Permission denied'),
+    )
+  })
+
   const inConsul = ['-data-dir=/consul', '-log-file=/consul/consul.log']
   for (const [flags, more] of [
     [[], inConsul],

@@ -29,7 +29,8 @@ export const agent: Command = {
     flags: { 'Flags of this command': agentFlagsOf(schema) },
   },
   async run(argv, cli) {
-    const load = configLoader(argv, schema)
+    const loadFor = configLoader(argv, schema)
+    const load = (host: Host): Loaded => loadFor(withVariables(host, cli))
     const first = load(thisHost())
     if (first.help) return 'help'
     const { NOTIFY_SOCKET: systemd } = cli.environment
@@ -59,7 +60,7 @@ async function start({ argv, load, first, onStarted }: Start, cli: CliEnvironmen
   const reloader = new Reloader({
     log,
     atStart,
-    readAgain: () => loadConfig(argv, thisHost(), schema, config),
+    readAgain: () => loadConfig(argv, withVariables(thisHost(), cli), schema, config),
   })
   const unfollow = config.autoReload ? reloader.follow() : undefined
   try {
@@ -68,6 +69,10 @@ async function start({ argv, load, first, onStarted }: Start, cli: CliEnvironmen
     unfollow?.()
   }
 }
+
+/** Not a copy, which would run the host's getters. */
+const withVariables = (host: Host, { environment }: CliEnvironment): Host =>
+  Object.assign(host, { variables: environment })
 
 interface Prepared {
   readonly atStart: Loaded
