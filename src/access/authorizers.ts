@@ -64,8 +64,8 @@ export function isAllowed(
  *
  * A token may be read-only in `namespace_prefix ""`, and then get a block that only denies prod's secrets. That
  * block displaces the first, so with the default policy `allow`, the token could delete all other keys of prod.
- * Displaced blocks therefore fill the gaps, closest first. With `deny` they do not: that would grant rights
- * which the same stored policies did not grant in 0.9.0.
+ * Displaced blocks therefore fill the gaps, closest first. The plain rules fill the last ones, or each new namespace
+ * would be open to a token that is read-only or denied. With `deny` neither does, because there it would grant rights.
  */
 export function effectiveRules(
   policies: readonly Policy[],
@@ -74,9 +74,10 @@ export function effectiveRules(
 ): readonly Rule[] {
   let rules = merge([rulesIn(policies, namespace)])
   if (defaultPolicy === 'deny') return rules
-  for (const displaced of rankedBlocks(policies, namespace).slice(1)) {
+  const displaced = rankedBlocks(policies, namespace).slice(1).map(rulesOfBlocks)
+  for (const fallback of [...displaced, rulesIn(policies, defaultNamespace)]) {
     const closer = new RuleSet(rules)
-    rules = merge([rules, rulesOfBlocks(displaced).filter((rule) => !closer.covering(rule))])
+    rules = merge([rules, fallback.filter((rule) => !closer.covering(rule))])
   }
   return rules
 }

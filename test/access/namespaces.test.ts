@@ -1,4 +1,6 @@
 /** What a token may do in each namespace. */
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import type { DefaultPolicy } from '../../src/access/authorizers.ts'
 import { builtInPolicies, type BuiltInPolicy } from '../../src/access/built-in.ts'
@@ -204,9 +206,34 @@ const table: readonly (readonly [
   ],
   [
     'the default policy applies in each namespace',
-    [keys('deny'), exact('prod', keys('read'))],
+    [exact('prod', keys('read'))],
     'dev:key:write:a prod:node:write:a',
     'prod:key:write:a dev:acl:read:',
+    'allow',
+  ],
+  [
+    'with the default policy allow, a plain deny holds in every namespace',
+    [keys('deny') + keys('write', 'w/')],
+    'dev:key:write:w/a dev:node:write:a',
+    'dev:key:read:a prod:key:read:a',
+    'allow',
+  ],
+  [
+    'so does a plain rule that only reads',
+    [readOnly.rules],
+    each('dev', records),
+    each('dev', records, 'write'),
+    'allow',
+  ],
+  [
+    'blocks decide before such rules, which fill their gaps',
+    [
+      keys('deny') + keys('write', 's/a'),
+      prefixed('', keys('read', 'r')),
+      exact('dev', keys('write', 'w') + keys('deny', 's/')),
+    ],
+    'dev:key:write:w dev:key:read:r',
+    'dev:key:read:a dev:key:read:s/a dev:key:write:r',
     'allow',
   ],
   [
@@ -337,4 +364,12 @@ describe('saving a policy', () => {
     expect(() => readPolicy(text, 'update')).toThrow(reason)
     expect(readPolicy(text, 'state').rules).toEqual([])
   })
+})
+
+test("the manual's policy for an application covers each context that Spring reads, and no other application", () => {
+  const page = readFileSync(join(import.meta.dirname, '../../docs/reference/namespace-policies.md'), 'utf8')
+  const inProd = authorizerIn(compile([/-name=web-prod -rules='([^']*)'/.exec(page)?.[1] ?? '']), 'prod')
+  const contexts = ['web', 'web,prod', 'application', 'application,prod']
+  const isReadable = (name: string): boolean => inProd.allowsAllBelow('key', 'read', `config/${name}/`)
+  expect([...contexts, 'webshop'].filter(isReadable)).toEqual(contexts)
 })
