@@ -26,6 +26,17 @@ export function keyInFile(path: string): string {
   return key
 }
 
+const publicKey = /age1[\da-z]{50}|AGE-PLUGIN-|(?:ssh-|ecdsa-)[\w@.-]{1,40} AAAA/
+/** Each invalid byte is read as U+FFFD, so different files would give the same passphrase. UTF-16 has NUL bytes. */
+const isText = (key: string): boolean => !key.includes('\ufffd') && !key.includes('\0')
+
+/** Why new backups must not use this key. Old backups still open with it. */
+export function newKeyFault(key: string): string | undefined {
+  if (publicKey.test(key))
+    return 'it is a public key, which would become the passphrase; use the file with the AGE-SECRET-KEY line, or one from proconsul keygen. Treat the backups that it has encrypted as disclosed'
+  return isText(key) ? undefined : 'it is not UTF-8 text; use a file from age-keygen or proconsul keygen'
+}
+
 const isPassphrase = (key: string): boolean => !key.startsWith('AGE-SECRET-KEY-')
 
 export async function encrypt(plain: Bytes, key: string): Promise<Bytes> {

@@ -2,9 +2,10 @@
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { generateX25519Identity } from 'age-encryption'
+import { generateX25519Identity, identityToRecipient } from 'age-encryption'
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from 'vitest'
 import { startListener, type Listener } from '../../src/api/index.ts'
+import { encrypt, keyInFile } from '../../src/archive/encryption.ts'
 import { nameAt } from '../../src/cli/backup/store.ts'
 import { registryWorld } from '../support/api-world.ts'
 import { runWith, type Outcome } from './fake-environment.ts'
@@ -38,7 +39,7 @@ const agent = (...args: string[]): Promise<Outcome> => runWith(['snapshot', 'age
 const backUp = (...args: string[]): Promise<Outcome> =>
   agent('-interval=0', `-local-path=${backups()}`, ...args)
 
-function keyFile(text: string, name = 'key'): string {
+function keyFile(text: string | Buffer, name = 'key'): string {
   const path = join(folder, name)
   writeFileSync(path, text)
   return `-encryption-key-file=${path}`
@@ -167,4 +168,24 @@ test.each([
   const { code, stderr } = await agent(...args)
   expect(stderr).toContain(says)
   expect(code).toBe(1)
+})
+
+const recipient = await identityToRecipient(await generateX25519Identity())
+
+test.each([
+  ['of age', `${recipient}\n`, 'it is a public key'],
+  ['as age-keygen prints it', `Public key: ${recipient}\n`, 'it is a public key'],
+  ['of SSH', 'ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIExampleOnly me@host\n', 'it is a public key'],
+  ['of SSH, on a device', 'sk-ecdsa-sha2-nistp256@openssh.com AAAAInNrLWVjZHNh\n', 'it is a public key'],
+  ['that is binary', Buffer.alloc(32, 0xf7), 'it is not UTF-8 text'],
+  ['in UTF-16', Buffer.from(passphrase, 'utf16le'), 'it is not UTF-8 text'],
+])('a key %s that is no secret text takes no backup, but opens an old one', async (_, content, fault) => {
+  expect(await backUp()).toMatchObject({ code: 0 })
+  const file = join(backups(), readdirSync(backups())[0] ?? '')
+  const key = keyFile(content)
+  expect(await backUp(key)).toMatchObject({ code: 1, stderr: expect.stringContaining(fault) })
+  expect(readdirSync(backups())).toHaveLength(1)
+  const old = await encrypt(new Blob([readFileSync(file)]).stream(), keyInFile(join(folder, 'key')))
+  writeFileSync(file, await new Response(old).bytes())
+  expect(await runWith(['snapshot', 'inspect', key, file])).toMatchObject({ code: 0 })
 })

@@ -1,5 +1,5 @@
 /** Reads the encryption key for backups. */
-import { keyInFile } from '../../archive/encryption.ts'
+import { keyInFile, newKeyFault } from '../../archive/encryption.ts'
 import type { FlagTable, FlagValues } from '../../config/flags.ts'
 import { CliError } from '../cli-error.ts'
 import { oncePerPipe } from '../pipes.ts'
@@ -8,7 +8,7 @@ export const encryptionFlags = {
   'encryption-key-file': {
     kind: 'text',
     value: 'FILE',
-    help: 'File with the backup encryption key: a passphrase, or a key from age-keygen',
+    help: 'File with the backup encryption key: a passphrase, or a secret key from age-keygen',
   },
 } as const satisfies FlagTable
 
@@ -24,4 +24,11 @@ export function readKeyFile({
   } catch (error) {
     throw new CliError(`-encryption-key-file=${path}: ${(error as Error).message}`)
   }
+}
+
+export function readKeyFileForNewBackups(flags: FlagValues<typeof encryptionFlags>): string | undefined {
+  const key = readKeyFile(flags)
+  const fault = key && newKeyFault(key)
+  if (fault) throw new CliError(`-encryption-key-file=${flags['encryption-key-file']}: ${fault}`)
+  return key
 }

@@ -2,7 +2,7 @@ import { parseFlags, type FlagValues } from '../../config/flags.ts'
 import { clusterFlags, idleFlags, reachFlags } from '../agent-api.ts'
 import { scheduleFlags, storeFlags, storeOf } from '../backup/agent-flags.ts'
 import { flagsIn } from '../backup/config-file.ts'
-import { readKeyFile } from '../backup/encryption.ts'
+import { readKeyFileForNewBackups } from '../backup/encryption.ts'
 import { parseMetricsAddress, renderMetrics, serveMetrics } from '../backup/metrics.ts'
 import { Registration } from '../backup/registration.ts'
 import { SnapshotAgent } from '../backup/snapshot-agent.ts'
@@ -35,7 +35,7 @@ const command = agentCommand({
     const { interval: intervalMs = 3_600_000, retain = 30 } = flags
     if (intervalMs !== 0 && intervalMs < 1_000) throw new CliError('-interval: expected 0 or at least 1s')
     if (retain < 0) throw new CliError(`-retain=${retain}: expected 0 or more`)
-    const key = readKeyFile(flags)
+    const key = readKeyFileForNewBackups(flags)
     const plan = { api, store: await storeOf(flags, cli.environment), key, retain }
     await (intervalMs === 0 ? runOnce(plan, cli) : runForever({ plan, intervalMs, flags, cli }))
   },
