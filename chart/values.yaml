@@ -13,7 +13,7 @@ datacenter: dc1
 # belong to the cluster, so every server takes their heartbeats. Servers run checks only in these networks.
 podNetworks: []
 
-# Names of Secrets in the namespace of the release. Each is optional.
+# Names of Secrets in the namespace of the release. Access control needs `gossipKey` or `serverTls` too.
 secrets:
   # `key`: encrypts the traffic between agents.
   gossipKey: ""

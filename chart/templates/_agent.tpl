@@ -96,6 +96,13 @@ switch access control off. This drops the first and refuses the second.
 {{- mergeOverwrite $config $own | toPrettyJson | replace "$$" "$$$$" }}
 {{- end }}
 
+{{/* Not empty if the servers have ACLs, but no key or certificate that the chart can see. Then any pod could join as a server, and get all data. */}}
+{{- define "proconsul.admitsStrangers" }}
+{{- $config := include "proconsul.config" (list . "servers") | fromJson }}{{ $tls := $config.tls | default dict }}
+{{- $hasCertificate := or $config.cert_file ($tls.defaults).cert_file ($tls.internal_rpc).cert_file }}
+{{- if and ($config.acl).enabled (not $config.encrypt) (not $hasCertificate) }}yes{{ end }}
+{{- end }}
+
 {{/* The template of a pod. */}}
 {{- define "proconsul.pod" }}
 {{- $top := first . }}{{ $role := last . }}{{ $values := $top.Values }}{{ $secrets := $values.secrets }}
@@ -160,6 +167,10 @@ spec:
         {{- end }}
         {{- with or $secrets.agentToken (and $isServer $secrets.firstToken) }}
         - { name: AGENT_TOKEN, valueFrom: { secretKeyRef: { name: {{ quote . }}, key: token } } }
+        {{- end }}
+        {{- if and $isServer (include "proconsul.admitsStrangers" $top) }}
+        # The key must be in secrets.serverConfig, which only the agent can read. It does not start without one.
+        - { name: CONSUL_GOSSIP_ENCRYPTION, value: "yes" }
         {{- end }}
         {{- range $own.extraEnv }}
         - {{ toJson . }}

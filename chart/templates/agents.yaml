@@ -19,6 +19,13 @@
   {{- fail "logins needs servers in the cluster: for servers outside, use an auth method of the type jwt" }}
 {{- else if and .Values.logins (not (or $secrets.firstToken $secrets.agentToken $secrets.serverConfig .Values.servers.config.acl)) }}
   {{- fail "logins needs access control: set secrets.firstToken" }}
+{{- else if and $hasServers (not $secrets.serverConfig) (include "proconsul.admitsStrangers" .) }}
+  {{- fail (print
+    "secrets.gossipKey is missing: with ACLs but neither a gossip key nor secrets.serverTls, any pod can join as a server, and gets all data and tokens. "
+    "Run `kubectl create secret generic gossip --from-literal=key=\"$(proconsul keygen)\"`, and set secrets.gossipKey=gossip. "
+    "A running cluster needs three upgrades, each complete on all agents: "
+    "(1) add the key, with encrypt_verify_incoming and encrypt_verify_outgoing false in servers.config and clients.config; "
+    "(2) remove encrypt_verify_outgoing; (3) remove encrypt_verify_incoming") }}
 {{- end }}
 {{- $byte := "(25[0-5]|2[0-4][0-9]|1?[0-9]?[0-9])" }}
 {{- $network := printf "^(%s([.]%s){3}/(3[0-2]|[12]?[0-9])|.*:.*/(12[0-8]|1[01][0-9]|[0-9]?[0-9]))$" $byte $byte }}

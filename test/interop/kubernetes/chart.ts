@@ -271,6 +271,16 @@ export function testChart(apiServer: () => ApiServer): void {
     )
   })
 
+  test.each([
+    [{ serverConfig: 'files' }, {}, true],
+    [{ serverConfig: 'files', serverTls: 'tls' }, {}, false],
+    [{ gossipKey: 'gossip' }, { encrypt_verify_incoming: false, encrypt_verify_outgoing: false }, false],
+    [{}, { encrypt: '$(OWN_KEY)' }, false],
+  ])('ACLs with %j and %j render; the agent checks for a key: %s', (secrets, config, isChecked) => {
+    const manifests = render({ ...least, secrets: { firstToken: 'first', ...secrets }, servers: { config } })
+    expect(JSON.stringify(manifests).includes('CONSUL_GOSSIP_ENCRYPTION')).toBe(isChecked)
+  })
+
   test('a chart that depends on it may have a condition, and global values', () => {
     const global = { datacenter: 'dc1', tls: { enabled: false, verify: true }, acls: 'none', region: 'west' }
     expect(render({ ...least, enabled: true, global })).toEqual(render(least))
@@ -303,6 +313,8 @@ export function testChart(apiServer: () => ApiServer): void {
     [{ podNetworks: ['10.0.0.300/16'] }, 'podNetworks has 10.0.0.300/16'],
     [{ podNetworks: ['fd00::/56', '10.0.0.0/99'] }, 'podNetworks has 10.0.0.0/99'],
     [{ logins: true }, 'logins needs access control'],
+    [{ secrets: { firstToken: 'first' } }, /secrets.gossipKey is missing.*A running cluster needs three/],
+    [{ servers: { config: { acl: { enabled: true } } } }, 'secrets.gossipKey is missing'],
     [{ servers: { replicas: 2 } }, /servers.replicas/],
     [{ sync: { nodes: 'k8s' } }, 'nodes'],
     [{ clients: { enabled: true }, secrets: { firstToken: 'first' } }, 'secrets.agentToken is missing'],
@@ -351,7 +363,11 @@ export function testChart(apiServer: () => ApiServer): void {
     )
     const token = await tokenOf('shop', 'app', ['proconsul'])
     await expect(method.login(token)).rejects.toThrow('status 403: the reviewing account needs')
-    for (const each of render({ ...least, logins: true, secrets: { firstToken: 'first' } }))
+    for (const each of render({
+      ...least,
+      logins: true,
+      secrets: { firstToken: 'first', gossipKey: 'gossip' },
+    }))
       if (each.kind.startsWith('Cluster')) await create(each, '')
     const { fields } = await eventually('the role counts', () => method.login(token))
     expect(fields).toMatchObject({ serviceaccount: { namespace: 'shop', name: 'app' } })
