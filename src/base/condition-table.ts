@@ -255,8 +255,8 @@ export const conditionTable = {
     'Fix the cause in the message, such as a deleted `acl.tokens.replication`',
   ),
   'replication-needs-consent': action(
-    'The datacenter used to be its own primary, and replicating from another would remove or replace its config entries or intentions. Config entry replication is paused',
-    '[Move or discard the entries](datacenters.md#adding-a-primary-later)',
+    'Replication would delete config entries, intentions or ACL records that did not come from the current primary datacenter. It is paused for these kinds',
+    '[Move or discard the records](datacenters.md#adding-a-primary-later)',
   ),
   'many-overrides': action(
     'Overrides have reached 90% of their limit. At the limit, only [urgent writes](limits.md#reserves-for-incidents) can add more',

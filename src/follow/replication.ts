@@ -73,9 +73,9 @@ export class Replication implements Replicator {
   conditions(): readonly Condition[] {
     const nowMs = this.#parts.tools.clock.nowMs()
     const errors = this.#copiers.flatMap(({ name, lastError }) => (lastError ? { name, ...lastError } : []))
-    const conditions = errors.flatMap(({ error }): Condition[] =>
-      error instanceof NeedsConsent ? [{ code: 'replication-needs-consent', message: error.message }] : [],
-    )
+    const asking = errors.flatMap(({ error }) => (error instanceof NeedsConsent ? error.message : []))
+    const conditions: Condition[] =
+      asking.length > 0 ? [{ code: 'replication-needs-consent', message: asking.join('; ') }] : []
     const stalled = errors.filter(
       ({ error, sinceMs }) => !(error instanceof NeedsConsent) && nowMs - sinceMs >= toleratedMs,
     )

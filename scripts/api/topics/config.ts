@@ -135,7 +135,7 @@ export const config: Topic = {
       "Accept the primary datacenter's entries",
       {
         details:
-          'For a datacenter that used to be its own primary. Replication may then replace or delete all its entries and intentions, except an `exported-services` entry that applies.',
+          'For a datacenter that used to be its own primary, or whose primary has changed. Replication may then replace or delete all its policies, roles, global tokens, entries and intentions, except an `exported-services` entry that applies.',
         returns: done,
       },
     ),

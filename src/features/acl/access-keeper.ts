@@ -6,6 +6,7 @@ import { managementPolicyId } from '../../access/built-in.ts'
 import { configuredMark, initialDescription, markDeleted, wasDeleted } from '../../access/initial-token.ts'
 import { writeMissingBuiltIns } from '../../access/missing-built-ins.ts'
 import { tokenWithPolicies } from '../../access/new-token.ts'
+import { hasOwnRecords, markOwnRecords } from '../../access/origin.ts'
 import { hasCopies } from '../../access/token-policies.ts'
 import type { Clock } from '../../base/clock.ts'
 import { anonymousAccessorId } from '../../base/failure.ts'
@@ -44,7 +45,7 @@ export function keepAccess(
       if (isPrimary) await writeMissingBuiltIns(registry)
       if (isPrimary) await keepInitialToken()
       else await markSecondary(parts)
-      await unmarkStaleCopies(parts)
+      await (isPrimary ? markOwnRecords(registry) : unmarkStaleCopies(parts))
       await removeExpired(parts, lifetimes, isPrimary)
       return lookEveryMs
     },
@@ -65,7 +66,7 @@ async function markSecondary({ registry }: KeeperParts): Promise<void> {
 async function unmarkStaleCopies({ registry, replication }: KeeperParts): Promise<void> {
   // Copied policies prove that this is not a primary with a mistyped `primary_datacenter`.
   if (!replication || replication.tokens || replication.policies.index === 0) return
-  if (!hasCopies(registry.state.access)) return
+  if (!hasCopies(registry.state.access) || hasOwnRecords(registry.state, 'tokens')) return
   await registry.write({ type: 'change-access', set: {}, remove: { tokens: [anonymousAccessorId] } })
 }
 

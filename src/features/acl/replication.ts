@@ -1,12 +1,15 @@
 /** Policies, roles and global tokens, as tables that are replicated from the primary datacenter. */
+import { reservedIdPrefix } from '../../access/built-in.ts'
+import { mayCopy } from '../../access/origin.ts'
 import { anonymousAccessorId } from '../../base/failure.ts'
 import { decodeJson } from '../../follow/follow.ts'
 import { inPieces } from '../../follow/replication.ts'
 import type { AclReplication } from '../../ports/acl.ts'
 import type { Registry } from '../../ports/registry.ts'
-import type { Page, ReplicatedTable, Replicator } from '../../ports/replication.ts'
+import { NeedsConsent, type Page, type ReplicatedTable, type Replicator } from '../../ports/replication.ts'
 import type { AccessRecord } from '../../state/index.ts'
 
+type Store = Pick<Registry, 'state' | 'write' | 'nowMs'>
 type Kind = keyof AclReplication
 type Copied = AccessRecord<Kind>
 
@@ -15,7 +18,7 @@ const pieceBytes = 128 * 1024
 
 export function replicateAccess(
   replicator: Replicator,
-  registry: Pick<Registry, 'state' | 'write'>,
+  registry: Store,
   { replicatesTokens }: { readonly replicatesTokens: boolean },
 ): AclReplication {
   const policies = replicator.add(tableOf(registry, 'policies'))
@@ -45,7 +48,7 @@ function withAnonymousLast(
   }
 }
 
-function tableOf(registry: Pick<Registry, 'state' | 'write'>, kind: Kind): ReplicatedTable<Copied> {
+function tableOf(registry: Store, kind: Kind): ReplicatedTable<Copied> {
   const { state } = registry
   const lacks = (other: Kind, id: string): boolean => !state.access.one(other, id).run().value
   return {
@@ -64,7 +67,8 @@ function tableOf(registry: Pick<Registry, 'state' | 'write'>, kind: Kind): Repli
     isDangling: (record) =>
       ('policies' in record && record.policies.some((id) => lacks('policies', id))) ||
       ('roles' in record && record.roles.some((id) => lacks('roles', id))),
-    async write({ added, changed, removed }) {
+    async write({ added, changed, removed }, page) {
+      await requireConsent(registry, kind, { changed, removed }, page)
       // Removals come first, because new records may reuse the names.
       const removals = [...inPieces(removed.map(idOf), pieceBytes)].map((ids) => ({
         remove: { [kind]: ids },
@@ -78,6 +82,44 @@ function tableOf(registry: Pick<Registry, 'state' | 'write'>, kind: Kind): Repli
       }
     },
   }
+}
+
+const listedMax = 10
+
+/**
+ * A record that the primary lacks was deleted there only if it came from there. It may be this datacenter's own, or
+ * the last copy after the primary was replaced by an empty cluster, or by a secondary that had no tokens.
+ */
+async function requireConsent(
+  registry: Store,
+  kind: Kind,
+  { changed, removed }: Readonly<Record<'changed' | 'removed', readonly Copied[]>>,
+  { cluster = '', rows }: Page<Copied>,
+): Promise<void> {
+  const { access } = registry.state
+  const isBuiltIn = (record: Copied): boolean => idOf(record).startsWith(reservedIdPrefix)
+  const anonymous = access.one('tokens', anonymousAccessorId).run().value
+  const replacesLinks = (record: Copied): boolean =>
+    idOf(record) === anonymous?.accessorId &&
+    'roles' in record &&
+    !new Set([...anonymous.policies, ...anonymous.roles]).isSubsetOf(
+      new Set([...record.policies, ...record.roles]),
+    )
+  const hasExpired = (record: Copied): boolean =>
+    'accessorId' in record && (record.expiresAtMs || Infinity) <= registry.nowMs()
+  const lost = [
+    ...removed.filter((record) => !isBuiltIn(record) && !hasExpired(record)),
+    ...changed.filter(replacesLinks),
+  ]
+  const isRelated = (): boolean =>
+    rows.some((row) => !isBuiltIn(row) && access.one(kind, idOf(row)).run().value)
+  if (await mayCopy(registry, kind, { cluster, hasLosses: lost.length > 0, isRelated })) return
+  const names = lost.slice(0, listedMax).map((record) => ('name' in record ? record.name : record.accessorId))
+  const more = lost.length > listedMax ? ` and ${lost.length - listedMax} more` : ''
+  throw new NeedsConsent(
+    `no ${kind} are replicated, not even revocations, because that would delete or replace some that did not come from this primary datacenter: ${names.join(', ')}${more}. ` +
+      'Create what you need in the primary datacenter, save a snapshot here, and send PUT /v1/config-accept-primary here to discard them',
+  )
 }
 
 const idOf = (record: Copied): string => ('accessorId' in record ? record.accessorId : record.id)

@@ -115,7 +115,7 @@ export interface SetMetadataCommand {
     | 'server-secret'
     | 'acl-secondary'
     | `intention-default ${number}`
-    | `entries-origin ${number}`
+    | `${'entries' | 'policies' | 'roles' | 'tokens'}-origin ${number}`
     | `initial-token ${string}`
     | `initial-token-deleted ${string}`
   readonly value: string

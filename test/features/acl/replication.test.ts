@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, expect, test } from 'vitest'
+import { acceptPrimaryRecords } from '../../../src/access/origin.ts'
 import { replicateAccess } from '../../../src/features/acl/replication.ts'
 import { anonymousAccessorId, failure } from '../../../src/base/failure.ts'
 import { replyOf } from '../../../src/ports/request.ts'
@@ -171,7 +172,7 @@ test('after a restore here, deleted tokens do not stay', async () => {
 })
 
 test('after the primary has started from a backup, records below the last index are copied too', async () => {
-  lead()
+  const replicator = lead()
   await copied('tokens', 'token-1')
   const lost = primary
   primary = newPrimary()
@@ -181,6 +182,8 @@ test('after the primary has started from a backup, records below the last index 
   for (let count = 0; count < 10; count++) changePrimary({ tokens: [token('late')] })
   // Ends the query that still waits there.
   lost.registry.apply({ type: 'change-access', set: { tokens: [token('one')] }, remove: {} })
+  await clock.advanceUntil(() => replicator.conditions().some(({ message }) => message.includes('token-1')))
+  await acceptPrimaryRecords(here)
   await copied('tokens', 'early', 'late')
 })
 

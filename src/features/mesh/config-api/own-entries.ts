@@ -1,4 +1,5 @@
 /** Keeps replication from discarding the config entries that were written in this datacenter, until an operator agrees. */
+import { acceptPrimaryRecords } from '../../../access/origin.ts'
 import type { Call } from '../../../api/call.ts'
 import { refuseForeign } from '../../../api/reading/read-options.ts'
 import { jsonReply } from '../../../api/replies.ts'
@@ -66,8 +67,9 @@ export async function acceptPrimary(
   refuseForeign(request, registry.datacenter)
   if (primaryDatacenter === registry.datacenter)
     throw badRequest(
-      `${primaryDatacenter} is the primary datacenter; send this request to the datacenter whose entries are to be replaced`,
+      `${primaryDatacenter} is the primary datacenter; send this request to the datacenter whose entries or ACLs are to be replaced`,
     )
   await switchOrigin(registry, 'copied')
+  await acceptPrimaryRecords(registry)
   return jsonReply(true)
 }

@@ -22,7 +22,7 @@ export const entryRoutes: readonly FeatureRoute<typeof handlers, MeshContext>[] 
       ],
     ),
     get(changesPath, (api) => api.readChanges, { exposes: ['/v1/config/'] }),
-    // This endpoint can cause any config entry or intention to be deleted.
+    // This endpoint can cause any config entry, intention or ACL record to be deleted.
     put(consentPath, (api) => api.acceptPrimary, {
       permission: aclWrite,
       retry: 'never',
