@@ -651,6 +651,8 @@ export interface Endpoints {
       key: string
     }
     query: {
+      /** Services whose nodes `X-Proconsul-Nodes-Missing` reports on. */
+      'nodes-of': string[]
       /** Returns only the items that match this expression. */
       filter?: string
       dc?: string

@@ -6,6 +6,7 @@
 import { once } from 'node:events'
 import { existsSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
+import { pathToFileURL } from 'node:url'
 import { forOurselves } from '../base/application-variables.ts'
 import type { Stop } from '../base/stop.ts'
 import { system, type Argv, type Environment } from '../base/system/system.ts'
@@ -19,13 +20,13 @@ const attemptsMax = 20
 
 type Task = { readonly origin: TreeOrigin } | { readonly argv: Argv; readonly owner: number }
 
-const guardArgv = (): Argv => [
-  process.execPath,
-  ...process.execArgv,
-  '--',
-  process.argv[1] ?? '',
-  guardCommand,
-]
+function guardArgv(): Argv {
+  const { execPath, execArgv, argv } = process
+  const isSingleExecutable = import.meta.url === pathToFileURL(execPath).href
+  return isSingleExecutable
+    ? [execPath, guardCommand]
+    : [execPath, ...execArgv, '--', argv[1] ?? '', guardCommand]
+}
 
 /**
  * The guard waits for our end of a pipe to close, outside our process group, which may be killed with us. A

@@ -6,6 +6,6 @@ test.each(['Node', 'Address', 'AccessorID'])(
   (field) => {
     const current = { Node: 'a', Address: '10.0.0.1', AccessorID: 'b', UpToDate: true }
     const readers = [current, { ...current, [field]: 'other', UpToDate: false }]
-    expect(deliveryOf(new Map([['key', readers]]), [])).toMatchObject({ receivers: 1, outdated: 1 })
+    expect(deliveryOf(new Map([['key', readers]]), new Map())).toMatchObject({ receivers: 1, outdated: 1 })
   },
 )

@@ -219,7 +219,16 @@ export const catalog: Topic = {
     }),
     operation('listKeyConsumers', 'GET /v1/catalog/key-consumers/{key}', 'List who reads a key', {
       ...consumers,
-      parameters: { key: 'The key.', ...filter },
+      parameters: {
+        key: 'The key.',
+        'nodes-of': texts('Services whose nodes `X-Proconsul-Nodes-Missing` reports on.'),
+        ...filter,
+      },
+      headers: {
+        ...consumers.headers,
+        'X-Proconsul-Nodes-Missing':
+          'Up to 20 of these nodes whose readers may be missing, percent-encoded and separated by commas. Absent if any may be.',
+      },
     }),
     operation(
       'listMissingServices',

@@ -1,9 +1,18 @@
-/** Finds the likely mistakes of a plan. They are warnings, or errors with `-strict`. */
+/** Finds the likely mistakes of a plan. Most are warnings, unless `-strict` is set. */
 import { findMistake, isBlank } from '../../key-plan/mistakes.ts'
 import type { Edit } from '../../key-plan/plan.ts'
-import type { Fault, Problem } from '../../key-plan/problem.ts'
+import type { Fault, Problem, ProblemCode } from '../../key-plan/problem.ts'
 import { isProperties, problemIn, type Converted, type ConvertedEntry } from './conversion.ts'
 import { excluderOf, type Matcher } from './globs.ts'
+
+/** With these, an application gets other values than the source means, or none. Only `-allow` lets them pass. */
+export const certainMistakes: readonly ProblemCode[] = [
+  'conflict-marker',
+  'merged-documents',
+  'other-rank',
+  'leftover-item',
+  'duplicate-setting',
+]
 
 /** Like the syntax check, it looks only at values that will be written. */
 export async function mistakesInValues(
@@ -18,10 +27,13 @@ export async function mistakesInValues(
     const { value, format, fileName, isProperty } = entry
     // A redirection leaves an empty file when its command fails, and that is valid YAML.
     const emptiesValue = isDirectory && !isProperty && before && isBlank(value) && !isBlank(before.value)
-    const fault = emptiesValue
-      ? { code: 'empty-file' as const }
-      : (entry.mistake ?? (await findMistake(value, format, fileName)) ?? (await mergedBySpring(entry)))
-    if (fault) mistakes.set(JSON.stringify([fileName, fault]), problemIn(entry, fault))
+    const faults: readonly (Fault | undefined)[] = [
+      emptiesValue ? { code: 'empty-file' } : entry.mistake,
+      await findMistake(value, format, fileName),
+      await mergedBySpring(entry),
+    ]
+    for (const fault of faults)
+      if (fault) mistakes.set(JSON.stringify([fileName, fault]), problemIn(entry, fault))
   }
   return [...mistakes.values()]
 }

@@ -13,13 +13,12 @@ interface Namespaces {
 }
 
 /**
- * An index pins the value of another key, and a commit pins a file. Nothing pins a piped export: a value that
- * changed after the review would be applied under the same ID. So there, the ID also covers the values.
+ * An index pins the value of another key. Nothing pins a file or an export: a value that changed after the
+ * review would be applied under the same ID. So there, the ID also covers the values.
  */
 export function planId(
   edits: readonly Edit[],
   entries: ReadonlyMap<string, SourceEntry>,
-  isExport: boolean,
   { target = defaultNamespace, source = target }: Namespaces = {},
 ): string {
   const outline = createHash('sha256')
@@ -28,8 +27,8 @@ export function planId(
     outline.update(JSON.stringify([source, target]))
   for (const edit of edits)
     outline.update(JSON.stringify([edit.key, actionOf(edit), edit.index, entries.get(edit.key)?.index ?? 0]))
-  const written = edits.flatMap(({ after }) => after ?? [])
-  if (!isExport || written.length === 0) return outline.digest().toString('hex', 0, idBytes)
+  const written = edits.flatMap(({ key, after }) => (entries.get(key)?.index ? [] : (after ?? [])))
+  if (written.length === 0) return outline.digest().toString('hex', 0, idBytes)
   const values = createHash('sha256')
   for (const { flags, value } of written) values.update(`${flags} ${value.length} `).update(value)
   // The outline is the salt, since two commands must arrive at the same ID.

@@ -19,6 +19,8 @@ export interface Reply extends KeyReply {
   readonly isFiltered: boolean
   /** Some agents have not reported all their consumers. */
   readonly isIncomplete: boolean
+  /** Those of them that `?nodes-of` asked about. Undefined if the server cannot tell. */
+  readonly missingNodes: readonly string[] | undefined
 }
 
 interface Bounds {
@@ -27,6 +29,9 @@ interface Bounds {
   /** Of the keys in the reply, whose JSON may be half as large again. */
   readonly bytesMax?: number
 }
+
+const namesIn = (header: string | string[] | undefined): string[] | undefined =>
+  header?.toString().split(',').filter(Boolean).map(decodeURIComponent)
 
 export async function request(
   api: AgentApi,
@@ -51,6 +56,7 @@ export async function request(
       index,
       isFiltered: isMarkedFiltered(response),
       isIncomplete: response.headers['x-proconsul-incomplete'] === 'true',
+      missingNodes: namesIn(response.headers['x-proconsul-nodes-missing']),
     }
   } catch (error) {
     if (stop?.aborted) throw refusal('The command was interrupted')

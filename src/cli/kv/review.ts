@@ -13,7 +13,7 @@ import { missingSubmodules } from './checkout.ts'
 import { conversionFlags, convert, problemIn, type ConvertedEntry } from './conversion.ts'
 import { excluderOf, expectRelative } from './globs.ts'
 import { withoutOversized } from './large-values.ts'
-import { emptiedFolders, idleExcludes, leftoverItems, mistakesInValues } from './mistakes.ts'
+import { certainMistakes, emptiedFolders, idleExcludes, leftoverItems, mistakesInValues } from './mistakes.ts'
 import { planId } from './plan-id.ts'
 import { describeProblems, refusalOf } from './problems.ts'
 import { exit, refusal, type KeyCall } from './report.ts'
@@ -38,6 +38,11 @@ export const reviewFlags = {
   strict: {
     kind: 'boolean',
     help: 'Refuse likely mistakes; with -verify, check health even if nothing differs',
+  },
+  allow: {
+    kind: 'list',
+    value: 'MISTAKE',
+    help: 'Accept what is otherwise refused as wrong, such as conflict-marker; repeatable',
   },
   ...showFlags,
   ...conversionFlags,
@@ -79,13 +84,9 @@ export async function review(
     await checkName(api, key).catch(({ message }: Error) => {
       throw refusal(`${entries.get(key)?.origin}: ${reasonOf(message)}`)
     })
-  const mistakes = [
-    ...planned.mistakes,
-    ...(await mistakesInValues(checked, entries, kindOf(source) === 'directory')),
-  ]
-  if (flags.strict && mistakes.length > 0)
-    throw refusalOf(mistakes, 'Nothing was written, because of -strict.')
-  const id = planId(edits, entries, kindOf(source) === 'export', {
+  const inValues = await mistakesInValues(checked, entries, kindOf(source) === 'directory')
+  const mistakes = warningsAmong([...planned.mistakes, ...inValues], flags)
+  const id = planId(edits, entries, {
     target: api.namespace,
     source: flags['source-namespace'],
   })
@@ -114,6 +115,20 @@ export async function review(
     )
   checkDeletions(planned, flags['max-deletes'])
   return planned
+}
+
+/** Throws unless all that `-allow` does not name are only warnings. */
+function warningsAmong(all: readonly Problem[], { allow = [], strict }: ReviewCall['flags']): Problem[] {
+  const unknown = allow.find((name) => !certainMistakes.some((code) => code === name))
+  if (unknown !== undefined)
+    throw refusal(`Invalid -allow=${unknown}; use one of ${certainMistakes.join(', ')}`)
+  const mistakes = all.filter(({ code }) => !allow.includes(code))
+  const certain = mistakes.filter(({ code }) => certainMistakes.includes(code))
+  const flags = [...new Set(certain.map(({ code }) => `-allow=${code}`))].join(' ')
+  if (strict && mistakes.length > certain.length)
+    throw refusalOf(mistakes, 'Nothing was written, because of -strict.')
+  if (certain.length > 0) throw refusalOf(certain, `Nothing was written. If this is intended, add ${flags}.`)
+  return mistakes
 }
 
 async function makePlan(call: ReviewCall, source: string, prefix: string): Promise<SourcePlan> {

@@ -1,17 +1,16 @@
 /** `kv sync -verify`: writes a change, watches services, and rolls the change back if one fails. */
 import { counted } from '../../base/counted.ts'
 import { formatDurationMs } from '../../base/duration.ts'
-import { keyPath } from '../../base/rules/key-path.ts'
 import type { FlagTable, FlagValues } from '../../config/flags.ts'
 import { apply, readBack, type Applied } from '../../key-plan/apply.ts'
 import { batches, isFullyGuarded, operationsMax } from '../../key-plan/batches.ts'
-import { deliveryOf, type Delivery, type Reader } from '../../key-plan/delivery.ts'
 import { invert, type Edit } from '../../key-plan/plan.ts'
 import type { Timing } from '../../key-plan/verdict.ts'
 import type { AgentApi } from '../agent-api.ts'
-import { baseline, instancesOf, warnOfShortGrace, watchHealth, type WantedService } from './health.ts'
+import { baseline, warnOfShortGrace, watchHealth, type WantedService } from './health.ts'
+import { askForReaders, gapsIn, gatherEvidence } from './proof.ts'
 import { exit, refusal, type KeyCall } from './report.ts'
-import { isAnonymous, reasonOf, rowsOf, sender, type Sender } from './requests.ts'
+import { isAnonymous, reasonOf, sender } from './requests.ts'
 import type { Reviewed } from './review.ts'
 import { describeFailure, listed, namesOf, write, type writeFlags } from './write.ts'
 
@@ -107,7 +106,7 @@ async function checkVerifiable(api: AgentApi, edits: readonly Edit[]): Promise<v
       `With -verify, the change and its rollback must each fit into one transaction (about 380 KiB, and ${operationsMax} keys, with deletions counting twice); sync fewer keys at a time`,
     )
   await expectToken(api)
-  await readersOf((edits[0] as Edit).key, sender(api))
+  await askForReaders((edits[0] as Edit).key, [], sender(api))
 }
 
 async function expectToken(api: AgentApi): Promise<void> {
@@ -135,11 +134,11 @@ async function rollBack({ api, report }: KeyCall, { edits, index }: Applied, und
   return exit.rolledBack
 }
 
-/** Health proves something only if the change is still there, and the healthy instances have read it. */
+/** Throws unless the change is still there, and is proven to have arrived. */
 async function confirm(
   { api, report }: KeyCall,
   { edits, index }: Applied,
-  { emptied, removedProperties }: Reviewed,
+  reviewed: Reviewed,
   wanted: Verification,
   stop: AbortSignal,
 ): Promise<number> {
@@ -147,72 +146,24 @@ async function confirm(
   if (now.differing.length > 0) throw new Error(`Somebody else has changed ${listed(now.differing)}`)
   if (index !== undefined && now.index !== index && edits.some(({ after }) => after))
     throw new Error('Somebody else has written the keys meanwhile')
-  const { receivers, outdated, unread, unproven, partlyListed } = await readDelivery(
-    edits,
-    wanted,
-    sender(api, stop),
-  )
-  // Only a warning, because one failed host anywhere in the cluster makes every list incomplete.
-  if (partlyListed.length > 0)
-    report.warn(
-      `Consumers of ${listed(partlyListed)} may be missing, because an agent did not report them or ACLs hide their nodes.`,
-    )
-  Object.assign(report.fields, { Consumers: receivers, Outdated: outdated, Unread: unread })
-  // Spring's watch discards the 404 of an empty context. The instance counts as a receiver, stays healthy on
-  // its old values, and may fail at its next start.
-  if (emptied.length > 0)
-    throw new Error(
-      `The change empties ${listed(emptied)}, which Spring ignores until a restart, so health proves nothing; restart one instance and check it`,
-    )
-  const gaps = [
-    ...(unread.length > 0 ? [`Nobody is known to have read ${listed(unread)} since the change`] : []),
-    ...(outdated > 0 ? [`${counted(outdated, 'consumer')} ${outdated === 1 ? 'is' : 'are'} outdated`] : []),
+  const [keys, services] = [edits.map(({ key }) => key), wanted.services.map(({ service }) => service)]
+  const evidence = await gatherEvidence(keys, services, sender(api, stop))
+  const { receivers, outdated, unread, reading } = evidence
+  Object.assign(report.fields, {
+    Consumers: receivers,
+    Outdated: outdated,
+    Unread: unread,
+    UnverifiedRemovals: reviewed.removedProperties,
+  })
+  const gaps = gapsIn(evidence, reviewed)
+  if (gaps.length > 0) throw new Error(gaps.join('. '))
+  const others = services.filter((service) => !reading.has(service))
+  const sentences = [
+    `Verified ${services.filter((service) => reading.has(service)).join(', ')} for ${formatDurationMs(wanted.durationMs)}`,
+    `${counted(receivers, 'consumer')} received the change`,
+    outdated > 0 && `${counted(outdated, 'consumer')} ${outdated === 1 ? 'is' : 'are'} outdated`,
+    others.length > 0 && `${others.join(', ')} stayed healthy, without a known read of these keys`,
   ]
-  const withGaps = (sentence: string): string => [sentence, ...gaps].join('. ')
-  const names = wanted.services.map(({ service }) => service).join(', ')
-  if (unproven.length > 0)
-    throw new Error(
-      withGaps(`No healthy instance of ${names} has received ${listed(unproven)}, so health proves nothing`),
-    )
-  if (receivers === 0)
-    throw new Error(withGaps('No consumer is known to have received the change, so health proves nothing'))
-  const received = withGaps(`${counted(receivers, 'consumer')} received the change`)
-  const duration = formatDurationMs(wanted.durationMs)
-  // The exit code stays 0, because pipelines remove unused properties all the time.
-  const verdict =
-    removedProperties.length > 0
-      ? `${names} stayed healthy for ${duration}, but the removal of ${listed(removedProperties)} is unverified: Spring Boot 3 keeps a removed property until a restart, so restart one instance and check it`
-      : `Verified ${names} for ${duration}`
-  report.say(`${verdict}. ${received}.`, { UnverifiedRemovals: removedProperties })
+  report.say(`${sentences.filter(Boolean).join('. ')}.`)
   return exit.done
-}
-
-/** Rejects unless the readers of every key are listed, since a key without readers needs no proof. */
-async function readDelivery(
-  edits: readonly Edit[],
-  { services }: Verification,
-  send: Sender,
-): Promise<Delivery & { readonly partlyListed: readonly string[] }> {
-  const partlyListed: string[] = []
-  const readers = new Map<string, Reader[]>()
-  // Each key costs a gossip round, so they take turns.
-  for (const { key } of edits) {
-    const found = await readersOf(key, send).catch(({ message }: Error) => {
-      throw new Error(`The consumers of ${key} could not be listed: ${reasonOf(message)}`)
-    })
-    readers.set(key, found.readers)
-    if (found.isPartial) partlyListed.push(key)
-  }
-  // Health comes last. Otherwise an instance could count as healthy from before it read the change.
-  const instances = await Promise.all(services.map(({ service }) => instancesOf(service, send)))
-  return { ...deliveryOf(readers, instances.flat()), partlyListed }
-}
-
-async function readersOf(key: string, send: Sender): Promise<{ readers: Reader[]; isPartial: boolean }> {
-  const reply = await send({ method: 'GET', path: `/v1/catalog/key-consumers/${keyPath(key)}` })
-  if (reply.status !== 404)
-    return { readers: rowsOf(reply), isPartial: reply.isIncomplete || reply.isFiltered }
-  throw refusal(
-    'This cluster does not list the consumers of keys, which -verify needs and Consul lacks; sync without -verify',
-  )
 }

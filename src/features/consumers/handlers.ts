@@ -56,6 +56,8 @@ interface ConsumersQuery {
 }
 
 const consumersMax = 10_000
+/** They go into a header. */
+const missingNamesMax = 20
 /** How long a list waits for the other servers. */
 const serversMs = 2_000
 
@@ -79,13 +81,36 @@ export async function listOfService(context: ConsumersContext, call: Call): Prom
   return listReply(call, { ...readers, consumers: [...wanted, ...readers.consumers] })
 }
 
-export function listOfKey(context: ConsumersContext, call: Call): Promise<ApiReply> {
+export async function listOfKey(context: ConsumersContext, call: Call): Promise<ApiReply> {
   requireKey(call.rest)
-  return list(context, call, { topic: 'key', name: call.rest })
+  checkOptions(context, call)
+  const readers = await collect(context, call, { topic: 'key', name: call.rest })
+  const services = call.query.all('nodes-of')
+  if (services.length === 0 || !readers.missing) return listReply(call, readers)
+  const names = missingHostsOf(services, readers.missing, context, call).map(encodeURIComponent).join()
+  return listReply(call, { ...readers, headers: { ...readers.headers, 'X-Proconsul-Nodes-Missing': names } })
 }
 
-export function listOfMissing(context: ConsumersContext, call: Call): Promise<ApiReply> {
-  return list(context, call, { topic: 'missing', name: '' })
+/** In a large cluster, some agent is always missing. A caller may only care about the hosts of a few services. */
+function missingHostsOf(
+  services: readonly string[],
+  missing: readonly string[],
+  { registry }: ConsumersContext,
+  { rights }: Call,
+): string[] {
+  const hosts = new Set<string>()
+  for (const service of new Set(services)) {
+    rights.require('service', 'read', service)
+    for (const { node } of registry.state.instances(service).run().value) hosts.add(foldCase(node.name))
+  }
+  return missing
+    .filter((name) => hosts.has(foldCase(name)) && rights.allows('node', 'read', name))
+    .slice(0, missingNamesMax)
+}
+
+export async function listOfMissing(context: ConsumersContext, call: Call): Promise<ApiReply> {
+  checkOptions(context, call)
+  return listReply(call, await collect(context, call, { topic: 'missing', name: '' }))
 }
 
 /** Returns the graph of which service calls which. */
@@ -157,11 +182,6 @@ async function readersOfAll(context: ConsumersContext, call: Call): Promise<Coll
   }
 }
 
-async function list(context: ConsumersContext, call: Call, asked: Subject): Promise<ApiReply> {
-  checkOptions(context, call)
-  return listReply(call, await collect(context, call, asked))
-}
-
 function listReply(call: Call, { consumers, headers, hasHidden }: Collection): ApiReply {
   return jsonReply(consumers, 200, { ...headers, ...(hasHidden && call.rights.omissionHeader) })
 }
@@ -180,15 +200,17 @@ async function collect(context: ConsumersContext, call: Call, asked: Subject): P
     .filter(({ name }) => !parts.some(({ server }) => server === name))
   const unreached = new Set([...round.unreached, ...silentServers.map(({ name }) => name)]).size
   const consumers = merge(parts.flatMap((part) => part.consumers))
-  const isWhole = unreached === 0 && !round.isPartial && parts.every(({ isComplete }) => isComplete)
   const fits = consumers.length <= consumersMax && asked.name.length <= nameLengthMax
+  const areServersWhole = fits && silentServers.length === 0 && parts.every(({ isComplete }) => isComplete)
+  const missing = areServersWhole ? [...round.unreached, ...round.partial] : undefined
   const headers = {
-    'X-Proconsul-Incomplete': String(!(isWhole && fits)),
+    'X-Proconsul-Incomplete': String(missing?.length !== 0),
     'X-Proconsul-Agents-Unreached': String(unreached),
   }
   return {
     consumers: consumers.slice(0, consumersMax),
     headers,
+    missing,
     hasHidden: parts.some((part) => part.hasHidden),
   }
 }

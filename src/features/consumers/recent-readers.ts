@@ -8,6 +8,8 @@ export interface Collection {
   readonly consumers: readonly Consumer[]
   readonly headers: ApiReply['headers']
   readonly hasHidden: boolean
+  /** The agents whose readers may be missing. Undefined if those of any agent may be. */
+  readonly missing?: readonly string[] | undefined
 }
 
 const freshMs = 15_000

@@ -17,8 +17,8 @@ export interface Round {
   readonly id: string
   /** The names of the agents that did not respond. */
   readonly unreached: readonly string[]
-  /** At least one agent reported that its list is incomplete. */
-  readonly isPartial: boolean
+  /** The names of those that reported that their list is incomplete. */
+  readonly partial: readonly string[]
 }
 
 type Pool = Pick<GossipPool, 'members' | 'query'>
@@ -58,7 +58,7 @@ export class Rounds {
       members.filter(({ status }) => status === wanted).map(({ name }) => name)
     const awaited = new Set(namesOf('alive'))
     const allAnswered = Promise.withResolvers<void>()
-    let isPartial = false
+    const partial: string[] = []
     const query = {
       name: namespace ? namespacedQueryName : gossipQueryName,
       payload: namespace ? inNamespace(namespace, question) : question,
@@ -66,13 +66,13 @@ export class Rounds {
     }
     const ended = this.#pool.query(query, {
       onAnswer({ from, payload }) {
-        isPartial ||= payload.toString() !== ('complete' satisfies Outcome)
+        if (payload.toString() !== ('complete' satisfies Outcome)) partial.push(from)
         if (awaited.delete(from) && awaited.size === 0) allAnswered.resolve()
       },
     })
     // The pool would also wait for agents that do not support this query.
     await Promise.race([ended, allAnswered.promise])
-    return { id, unreached: [...awaited, ...namesOf('failed')], isPartial }
+    return { id, unreached: [...awaited, ...namesOf('failed')], partial }
   }
 }
 

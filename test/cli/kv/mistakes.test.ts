@@ -40,14 +40,25 @@ test.each<[string, string, Files, Files?]>([
   ['a-prod.yml: Spring reads a profile from', expand, { 'a-prod.yml': 'a: 2' }],
   ['spring.profiles.active has no effect', '-spring', { 'a.yml': 'spring.profiles.active: [a, b]' }],
   ['p/a/b[1]: Spring would still read', '-spring', { 'a.yml': 'b: [x]' }, { 'a/b[1]': 'y', 'a/c[0]': 'z' }],
-])('one warning, or an error with -strict: %s (%#)', async (message, flags, files, stored = {}) => {
-  const world = await keyWorld(stored)
-  expect(await world.from(`sync -strict ${flags}`.trim(), files)).toMatchObject(saying(1, message))
-  expect(world.keys()).toEqual(stored)
-  const outcome = await world.from(`sync ${flags}`.trim(), files)
-  expect(outcome).toMatchObject(saying(0, message))
-  expect(outcome.stderr).toMatch(/^Warning: (?!.*hunter2).+\n$/)
-})
+])(
+  'one warning or refusal, and an error with -strict: %s (%#)',
+  async (message, flags, files, stored = {}) => {
+    const world = await keyWorld(stored)
+    expect(await world.from(`sync -strict ${flags}`.trim(), files)).toMatchObject(saying(1, message))
+    expect(world.keys()).toEqual(stored)
+    const outcome = await world.from(`sync ${flags}`.trim(), files)
+    const allow = /add (-allow=[\w-]+)\.$/m.exec(outcome.stderr)?.[1]
+    const isCertain = /appsettings|\.NET|marker|still read/.test(message)
+    expect(outcome).toMatchObject(saying(isCertain ? 1 : 0, message))
+    if (isCertain) {
+      expect(world.keys()).toEqual(stored)
+      expect(await world.from(`sync -strict ${allow} ${flags}`.trim(), files)).toMatchObject({
+        code: 0,
+        stderr: '',
+      })
+    } else expect(outcome.stderr).toMatch(/^Warning: (?!.*hunter2).+\n$/)
+  },
+)
 
 test.each<[string, Files, Files?]>([
   [
@@ -146,4 +157,13 @@ test('an -exclude that only keeps a neighbour of an overwritten key matches noth
     'shop.yml': 'db.password: test',
   })
   expect([outcome, world.keys()]).toMatchObject([saying(1, 'matches nothing'), stored])
+})
+
+test('a warning about a file does not hide that it is certainly wrong, and -allow takes only such mistakes', async () => {
+  const world = await keyWorld()
+  const files = { 'a.yml': 'a: !b\n---\nspring.config.activate.on-profile: dev' }
+  expect(await world.from('sync', files)).toMatchObject(saying(1, '-allow=merged-documents'))
+  expect(await world.from('sync -allow=all', files)).toMatchObject(
+    saying(1, 'Invalid -allow=all; use one of'),
+  )
 })

@@ -27,13 +27,18 @@ test.each<[string, string, Files, Files?]>([
   ['and not shop,prod/db/password', '-spring -exclude=shop/db/password', passwords],
   ['and not shop/db/password', '-spring -exclude=shop[,]prod/db/password', passwords],
   ['and not shop,prod/apiKey', '-spring -exclude=api-key', { 'shop.yml': on('prod', 'apiKey: x') }, { 'shop/api-key': 'y' }],
-])('one warning, or an error with -strict: %s (%#)', async (message, flags, files, stored = {}) => {
+])('one warning or refusal, and an error with -strict: %s (%#)', async (message, flags, files, stored = {}) => {
   const world = await keyWorld(stored)
   expect(await world.from(`sync -strict ${flags}`.trim(), files)).toMatchObject(saying(1, message))
   expect(world.keys()).toEqual(stored)
   const outcome = await world.from(`sync ${flags}`.trim(), files)
-  expect(outcome).toMatchObject(saying(0, message))
-  expect(outcome.stderr).toMatch(/^Warning: .+\n$/)
+  const allow = /add (-allow=[\w-]+)\.$/m.exec(outcome.stderr)?.[1]
+  const isCertain = /Spring merges|among files/.test(message)
+  expect(outcome).toMatchObject(saying(isCertain ? 1 : 0, message))
+  if (isCertain) {
+    expect(world.keys()).toEqual(stored)
+    expect(await world.from(`sync -strict ${allow} ${flags}`.trim(), files)).toMatchObject({ code: 0, stderr: '' })
+  } else expect(outcome.stderr).toMatch(/^Warning: .+\n$/)
 })
 
 // prettier-ignore

@@ -225,11 +225,12 @@ test("a semaphore's list of holders counts as locked", async () => {
   expect(world.keys()).toEqual({ a: '1', '.lock': 'holders' })
 })
 
-test("a plan's ID follows both sides' keys, but neither values nor the index of the prefix", async () => {
+test("a plan's ID follows both sides' keys and the files' contents, but not the index of the prefix", async () => {
   const world = await keyWorld({ a: '1', gone: '1' })
   const id = planIn(await world.from('diff', { a: '2' }))
   await world.ask('DELETE /v1/kv/p/gone')
-  expect(planIn(await world.from('diff', { a: '3' }))).toBe(id)
+  expect(planIn(await world.from('diff', { a: '2' }))).toBe(id)
+  expect((await world.from(`sync -expect=${id}`, { a: '3' })).code).toBe(3)
   const copy = planIn(await world.kv('diff kv:p q'))
   await world.ask('PUT /v1/kv/p/a', 'theirs')
   for (const expected of [id, ''])

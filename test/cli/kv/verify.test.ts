@@ -7,7 +7,10 @@ import { atWrite, keyWorld, lostLeader, numbered, saying, type Files, type Inter
 const stored = { a: 'good', old: '1' }
 const bad = { a: 'bad', new: '1' }
 const verify = 'sync -prune -verify=40ms -grace=40ms -service=shop'
-const instance = (Status: string) => ({ Checks: [{ ServiceID: 'shop', Status, Output: 'hunter2' }] })
+const instance = (Status: string) => ({
+  Node: { Node: 'n1', Address: 'ip-n1' },
+  Checks: [{ ServiceID: 'shop', Status, Output: 'hunter2' }],
+})
 
 async function shopWorld() {
   const world = await keyWorld(stored)
@@ -119,7 +122,7 @@ test('a change that has reached nobody yet is unverified, and stays', async () =
   shop.consumers = jsonReply([{ Node: 'n1', UpToDate: false }])
   expect(await world.from(verify, { a: 'fine' })).toMatchObject({
     code: 5,
-    stderr: expect.stringContaining('health proves nothing'),
+    stderr: expect.stringContaining('No healthy instance of shop is known to have received p/a'),
   })
   expect(world.keys()).toEqual({ a: 'fine' })
 })
@@ -159,19 +162,22 @@ test('a change whose rollback needs two transactions is refused', async () => {
   })
 })
 
-/** `node address`, and `!` for an instance that fails or a reader that is outdated. */
+/** `node address`, then `!` for an instance that fails or a reader that is outdated, then a service other than shop. */
 type Place = string
 
 async function placedWorld(instances: readonly Place[], readers: Readonly<Record<string, readonly Place[]>>) {
   const world = await keyWorld(stored)
   const rows = (places: readonly Place[] = []) => places.map((place) => place.split(' '))
-  const health = rows(instances).map(([Node, Address, fails]) => ({
-    ...instance(fails ? 'critical' : 'passing'),
-    Node: { Node, Address: `ip-${Node}` },
-    Service: { Address },
-  }))
+  const healthOf = (service: string | undefined) =>
+    rows(instances)
+      .filter(([, , , name = 'shop']) => name === service)
+      .map(([Node, Address, fails]) => ({
+        ...instance(fails ? 'critical' : 'passing'),
+        Node: { Node, Address: `ip-${Node}` },
+        Service: { Address },
+      }))
   world.intercept = ({ path }, pass) => {
-    if (path.includes('/health/')) return jsonReply(health)
+    if (path.includes('/health/')) return jsonReply(healthOf(path.split('/').at(-1)))
     const key = path.split('key-consumers/p/')[1]
     return key
       ? jsonReply(rows(readers[key]).map(([Node, Address, isOld]) => ({ Node, Address, UpToDate: !isOld })))
@@ -180,42 +186,78 @@ async function placedWorld(instances: readonly Place[], readers: Readonly<Record
   return world
 }
 
-test.each<[string, number, Place[], Record<string, Place[]>]>([
-  ['a healthy reader', 0, ['n1 x', 'n1 y'], { a: ['n1 x', 'n1 y !'] }],
-  ['a stalled deployment', 5, ['n1 x', 'n1 y !'], { a: ['n1 x !', 'n1 y'] }],
-  ['a stalled deployment, and a person elsewhere', 5, ['n1 x', 'n1 y !'], { a: ['n1 y', 'n9 z'] }],
-  ['a second key that is read only at the start', 5, ['n1 x'], { a: ['n1 x'], new: ['n1 x !'] }],
-  ['a deleted key that is read only at the start', 5, ['n1 x'], { a: ['n1 x'], old: ['n1 x !'] }],
-  ['a second key that only a stranger once read', 0, ['n1 x'], { a: ['n1 x'], new: ['n9 z !'] }],
-  ['only a reader that belongs to no instance', 0, ['n1 x'], { a: ['n9 z'] }],
-  ['a reader on a node where one of two instances fails', 0, ['n1 x', 'n1 y !'], { a: ['n1 z'] }],
-  ['a reader on a node where all fail', 5, ['n1 x', 'n2 y !'], { a: ['n2 z'] }],
-  ["a failing instance that asks another node's agent", 5, ['n1 x', 'n2 y !'], { a: ['n1 y'] }],
-  ["the same, at its node's address", 5, ['n1 x', 'n2  !'], { a: ['n1 ip-n2'] }],
-  ['an address that two hosts use', 5, ['n1 x', 'n2 x !'], { a: ['n2 x'] }],
-  ["another host's loopback address", 5, ['n1 127.0.0.1', 'n2 y !'], { a: ['n2 127.0.0.1'] }],
-])('with %s, the change stays and the exit code is %d', async (_, code, instances, readers) => {
+const notReceived = (service: string, key = 'a') =>
+  `No healthy instance of ${service} is known to have received p/${key}; restart`
+const unread = (key: string) => `No watched service is known to read p/${key}; name its reader`
+const [shopAt, cart] = ['n1 x', 'n2 y  cart']
+
+test.each<[string, string, Place[], Record<string, Place[]>]>([
+  ['a healthy reader', '', [shopAt, 'n1 y'], { a: [shopAt, 'n1 y !'] }],
+  ['a stalled deployment', notReceived('shop'), [shopAt, 'n1 y !'], { a: ['n1 x !', 'n1 y'] }],
+  [
+    'a stalled deployment, and a person elsewhere',
+    notReceived('shop'),
+    [shopAt, 'n1 y !'],
+    { a: ['n1 y', 'n9 z'] },
+  ],
+  [
+    'a second key that is read only at the start',
+    notReceived('shop', 'new'),
+    [shopAt],
+    { a: [shopAt], new: ['n1 x !'] },
+  ],
+  [
+    'a deleted key that is read only at the start',
+    notReceived('shop', 'old'),
+    [shopAt],
+    { a: [shopAt], old: ['n1 x !'] },
+  ],
+  ['a second key whose readers are forgotten', unread('new'), [shopAt], { a: [shopAt], new: [] }],
+  ['a deleted key whose readers are forgotten', unread('old'), [shopAt], { a: [shopAt], old: [] }],
+  ['a second key that only a stranger once read', unread('new'), [shopAt], { a: [shopAt], new: ['n9 z !'] }],
+  ['only a reader that belongs to no instance', unread('a'), [shopAt], { a: ['n9 z'] }],
+  ['a reader on a node where one of two instances fails', '', [shopAt, 'n1 y !'], { a: ['n1 z'] }],
+  ['a reader on a node where all fail', notReceived('shop'), [shopAt, 'n2 y !'], { a: ['n2 z'] }],
+  [
+    "a failing instance that asks another node's agent",
+    notReceived('shop'),
+    [shopAt, 'n2 y !'],
+    { a: ['n1 y'] },
+  ],
+  ["the same, at its node's address", notReceived('shop'), [shopAt, 'n2  !'], { a: ['n1 ip-n2'] }],
+  ['an address that two hosts use', notReceived('shop'), [shopAt, 'n2 x !'], { a: ['n2 x'] }],
+  [
+    "another host's loopback address",
+    notReceived('shop'),
+    ['n1 127.0.0.1', 'n2 y !'],
+    { a: ['n2 127.0.0.1'] },
+  ],
+  ['two services that both follow the key', '', [shopAt, cart], { a: [shopAt, 'n2 y'] }],
+  [
+    'one service that follows the key, and one that does not',
+    notReceived('cart'),
+    [shopAt, cart],
+    { a: [shopAt, 'n2 y !'] },
+  ],
+  ['the same on one address', notReceived('shop'), [shopAt, 'n1 x  cart'], { a: [shopAt, 'n1 x !'] }],
+  ['two current services on one address', '', [shopAt, 'n1 x  cart'], { a: [shopAt] }],
+])('with %s, the change stays, and the gap is: %s', async (_, gap, instances, readers) => {
   const world = await placedWorld(instances, readers)
-  expect(await world.from(verify, bad)).toMatchObject(
-    saying(code, code === 5 ? 'No healthy instance of shop has received p/' : ''),
-  )
-  expect(world.keys()).toEqual(bad)
+  const files = { a: 'bad', ...(!readers['old'] && { old: '1' }), ...(readers['new'] && { new: '1' }) }
+  const services = instances.some((place) => place.endsWith('cart')) ? ' -service=cart' : ''
+  expect(await world.from(verify + services, files)).toMatchObject(saying(gap ? 5 : 0, gap))
+  expect(world.keys()).toEqual(files)
 })
 
-test('the verdict names unread keys, counts outdated readers once, and no failing ones as receivers', async () => {
-  const world = await placedWorld(['n1 x', 'n1 y !'], {
-    a: ['n1 x', 'n1 x !', 'n1 y', 'n9 z !'],
-    new: ['n9 z !'],
+test('the verdict counts outdated readers once, no failing ones as receivers, and verifies only readers', async () => {
+  const world = await placedWorld([shopAt, 'n1 y !', cart], {
+    a: [shopAt, 'n1 x !', 'n1 y', 'n9 z !'],
+    old: [shopAt, 'n9 z !'],
   })
-  const { stdout, stderr } = await world.from(`${verify} -format=json`, bad)
-  expect(JSON.parse(stdout)).toMatchObject({
-    ExitCode: 0,
-    Consumers: 1,
-    Outdated: 1,
-    Unread: ['p/new', 'p/old'],
-  })
+  const { stdout, stderr } = await world.from(`${verify} -service=cart -format=json`, { a: 'bad' })
+  expect(JSON.parse(stdout)).toMatchObject({ ExitCode: 0, Consumers: 1, Outdated: 1, Unread: [] })
   expect(stderr).toContain(
-    '1 consumer received the change. Nobody is known to have read p/new, p/old since the change. 1 consumer is outdated.',
+    'Verified shop for 40ms. 1 consumer received the change. 1 consumer is outdated. cart stayed healthy, without',
   )
 })
 
@@ -268,17 +310,23 @@ test('a change whose deletions cannot all be checked is refused', async () => {
   )
 })
 
-test.each(['X-Proconsul-Incomplete', 'X-Consul-Results-Filtered-By-ACLs'])(
-  'a list of readers with %s gets a warning',
-  async (header) => {
-    const { world, shop } = await shopWorld()
-    expect(await world.from(verify, { a: 'fine' })).toMatchObject({ code: 0, stderr: '' })
-    shop.consumers = jsonReply([{ Node: 'n1', UpToDate: true }], 200, { [header]: 'true' })
-    expect(await world.from(verify, { a: 'finer' })).toMatchObject(
-      saying(0, 'Consumers of p/a may be missing'),
-    )
-  },
-)
+test.each([
+  [{ 'X-Proconsul-Nodes-Missing': '' }, 0, ''],
+  [
+    { 'X-Proconsul-Nodes-Missing': 'n%202' },
+    5,
+    '1 agent with a watched instance did not report all readers: n 2;',
+  ],
+  [{}, 5, 'may lack a watched instance'],
+])('an incomplete list of readers with %j gives exit code %d', async (headers, code, text) => {
+  const { world, shop } = await shopWorld()
+  shop.consumers = jsonReply([{ Node: 'n1', UpToDate: true }], 200, {
+    'X-Proconsul-Incomplete': 'true',
+    ...headers,
+  })
+  expect(await world.from(verify, { a: 'fine' })).toMatchObject(saying(code, text))
+  expect(world.requests.findLast(({ path }) => path.includes('key-consumers'))?.query).toBe('nodes-of=shop')
+})
 
 test.each([
   [403, 'Endpoint is blocked', 0],
@@ -305,21 +353,19 @@ test.each<[string, string[], Files, emptied?: string]>([
   ['a folder within a context', ['shop/db/url'], {}],
   ['a key that another replaces', ['shop,prod/url'], { 'shop-prod.yml': 'b: 1' }],
   ['the neighbour of an excluded key', ['shop,prod/url', 'shop,prod/secret'], {}],
-])('-spring verifies a deletion unless it empties a context: %s', async (_, keys, files, emptied) => {
+])('-spring verifies no deletion, and tells if it empties a context: %s', async (_, keys, files, emptied) => {
   const { world } = await shopWorld()
   for (const key of ['shop/a', ...keys]) await world.ask(`PUT /v1/kv/p/${key}`, '1')
   const outcome = await world.from(`${verify} -spring -exclude=secret`, { 'shop.yml': 'a: 1', ...files })
-  expect(outcome).toMatchObject(emptied ? saying(5, `empties p/${emptied}, which Spring`) : { code: 0 })
+  expect(outcome).toMatchObject(
+    saying(5, emptied ? `empties p/${emptied}, which Spring` : `p/${keys[0]} until a restart`),
+  )
   expect(Object.keys(world.keys())).not.toContain(keys[0])
 })
 
-test.each([
-  ['a: 1', /healthy.*removal of p\/shop\/url is unverified.*until a restart/],
-  ['a: 1\nurl: 2', /^Verified shop/],
-])('-spring calls no removed property verified, and exits with 0: %j', async (text, verdict) => {
+test('-spring verifies a changed property', async () => {
   const { world } = await shopWorld()
-  for (const key of ['shop/a', 'shop/url']) await world.ask(`PUT /v1/kv/p/${key}`, '1')
-  const { code, stdout } = await world.from(`${verify} -spring`, { ...stored, 'shop.yml': text })
-  expect(code).toBe(0)
-  expect(stdout.trim().split('\n').at(-1)).toMatch(verdict)
+  await world.ask('PUT /v1/kv/p/shop/url', '1')
+  const { code, stdout } = await world.from(`${verify} -spring`, { ...stored, 'shop.yml': 'url: 2' })
+  expect([code, stdout]).toEqual([0, expect.stringContaining('\nVerified shop')])
 })

@@ -1,5 +1,7 @@
 /** The commands for configuration against one server in this process, whose requests a test can disturb. */
+import crypto from 'node:crypto'
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { syncBuiltinESMExports } from 'node:module'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { expect, onTestFinished } from 'vitest'
@@ -34,7 +36,19 @@ export const saying = (code: number, text: string) => ({ code, stderr: expect.st
 export const undoIn = (output: string): string => /To undo: proconsul kv (.+)/.exec(output)?.[1] ?? 'no undo'
 
 /** `stored`: the keys below `p/`. */
+/** Each plan's ID would take a quarter of a second. */
+function hashQuickly(): void {
+  const { scryptSync } = crypto
+  crypto.scryptSync = (password, salt, bytes) => scryptSync(password, salt, bytes, { N: 2 })
+  syncBuiltinESMExports()
+  onTestFinished(() => {
+    crypto.scryptSync = scryptSync
+    syncBuiltinESMExports()
+  })
+}
+
 export async function keyWorld(stored: Files = {}, { hasAcls = false, perKey = 20, bytes = 8_000_000 } = {}) {
+  hashQuickly()
   const limits = { ...apiConfig.limits, kvValueBytesMax: 524_288 }
   const { api, registry } = hasAcls ? aclWorld() : registryWorld({ limits, checksKeyNames: true })
   registry.apply({ type: 'limit-key-versions', limits: { perKey, bytes } })

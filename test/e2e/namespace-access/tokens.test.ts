@@ -173,12 +173,13 @@ describe('the policies of the manual', () => {
 
   test('a pipeline promotes keys in one direction', async () => {
     const token = await cluster.tokenFor('promote')
-    await must(server, 'PUT /ns/prod/v1/catalog/register', {
-      Node: 'db-1',
-      Address: `${net}.8`,
-      Service: { Service: 'web' },
-      Check: { Name: 'up', ServiceID: 'web', Status: 'passing' },
+    // The reader below counts as this instance, because it asks the same agent.
+    await must(server, 'PUT /ns/prod/v1/agent/service/register', {
+      Name: 'web',
+      Check: { TTL: '1h', Status: 'passing' },
     })
+    onTestFinished(async () => void (await must(server, 'PUT /ns/prod/v1/agent/service/deregister/web')))
+    await eventually('it is listed', async () => (await must(server, 'GET /ns/prod/v1/health/checks/web')).includes('passing'))
     const promotion = excerpt('namespaces.md', /^proconsul kv diff -source-namespace=dev[^`]*/m)
     // `kv diff` exits with 2 if it finds differences.
     const [outcome] = await Promise.all([

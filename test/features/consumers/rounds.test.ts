@@ -28,7 +28,7 @@ test('a round of 2,000 agents waits neither for failed ones nor for those that c
   const { rounds, answer } = poolOf([...alive, consul, member('dead', 'failed'), member('gone', 'left')])
   const round = rounds.ask(web)
   for (const { name } of alive) answer(name)
-  expect(await round).toEqual({ id, unreached: ['dead'], isPartial: false })
+  expect(await round).toEqual({ id, unreached: ['dead'], partial: [] })
 })
 
 test('a round names the agents that stayed silent, and notices partial answers', async () => {
@@ -36,7 +36,7 @@ test('a round names the agents that stayed silent, and notices partial answers',
   const round = rounds.ask(web)
   answer('a', 'partial')
   queries[0]?.timeOut()
-  expect(await round).toEqual({ id, unreached: ['b'], isPartial: true })
+  expect(await round).toEqual({ id, unreached: ['b'], partial: ['a'] })
 })
 
 test('equal requests share a round, and the number of rounds has a limit', () => {
