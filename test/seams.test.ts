@@ -12,7 +12,7 @@ const read = (file: string): string => readFileSync(join(root, file), 'utf8')
 
 const nodeModules = `
   child_process crypto dgram diagnostics_channel dns dns/promises events ffi fs fs/promises http http2 https module net os path
-  perf_hooks process querystring readline stream stream/consumers stream/promises timers timers/promises tls tty url util v8 vm
+  perf_hooks process querystring readline sea stream stream/consumers stream/promises timers timers/promises tls tty url util v8 vm
   worker_threads zlib`
   .trim()
   .split(/\s+/)

@@ -5,8 +5,8 @@
  */
 import { once } from 'node:events'
 import { existsSync } from 'node:fs'
+import { isSea } from 'node:sea'
 import { setTimeout as delay } from 'node:timers/promises'
-import { pathToFileURL } from 'node:url'
 import { forOurselves } from '../base/application-variables.ts'
 import type { Stop } from '../base/stop.ts'
 import { system, type Argv, type Environment } from '../base/system/system.ts'
@@ -22,10 +22,7 @@ type Task = { readonly origin: TreeOrigin } | { readonly argv: Argv; readonly ow
 
 function guardArgv(): Argv {
   const { execPath, execArgv, argv } = process
-  const isSingleExecutable = import.meta.url === pathToFileURL(execPath).href
-  return isSingleExecutable
-    ? [execPath, guardCommand]
-    : [execPath, ...execArgv, '--', argv[1] ?? '', guardCommand]
+  return isSea() ? [execPath, guardCommand] : [execPath, ...execArgv, '--', argv[1] ?? '', guardCommand]
 }
 
 /**

@@ -168,10 +168,17 @@ test('names without instances are listed until they are registered', async () =>
 })
 
 test('the answer says when a host is silent', async () => {
-  await catalog.register({ Node: 'host', Address: host.host, SkipNodeUpdate: true, Service: { Service: 'app' } })
+  await catalog.register({
+    Node: 'host',
+    Address: host.host,
+    SkipNodeUpdate: true,
+    Service: { Service: 'app' },
+  })
   await host.kill()
   const missingOf = async (service: string) =>
-    (await send(server, `/v1/catalog/key-consumers/a?nodes-of=${service}`, management)).headers.get('x-proconsul-nodes-missing')
+    (await send(server, `/v1/catalog/key-consumers/a?nodes-of=${service}`, management)).headers.get(
+      'x-proconsul-nodes-missing',
+    )
   const [list, ...missing] = await Promise.all([catalog.consumers('db'), missingOf('app'), missingOf('db')])
   expect(list).toEqual({ consumers: [], isIncomplete: true, agentsUnreached: 1 })
   expect(missing).toEqual(['host', ''])

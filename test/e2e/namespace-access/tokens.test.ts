@@ -179,7 +179,9 @@ describe('the policies of the manual', () => {
       Check: { TTL: '1h', Status: 'passing' },
     })
     onTestFinished(async () => void (await must(server, 'PUT /ns/prod/v1/agent/service/deregister/web')))
-    await eventually('it is listed', async () => (await must(server, 'GET /ns/prod/v1/health/checks/web')).includes('passing'))
+    await eventually('it is listed', async () =>
+      (await must(server, 'GET /ns/prod/v1/health/checks/web')).includes('passing'),
+    )
     const promotion = excerpt('namespaces.md', /^proconsul kv diff -source-namespace=dev[^`]*/m)
     // `kv diff` exits with 2 if it finds differences.
     const [outcome] = await Promise.all([
