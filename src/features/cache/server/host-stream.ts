@@ -91,7 +91,7 @@ export class HostStream {
   /** Set while the stream waits for something to send. */
   #resume: (() => void) | undefined
 
-  constructor(parts: StreamParts, { rights, epoch, connection, offerMs = confirmMs, askedAtMs }: Opening) {
+  constructor(parts: StreamParts, { rights, epoch, connection, askedAtMs, offerMs = confirmMs }: Opening) {
     this.#datedMs = Math.ceil(askedAtMs)
     this.#parts = parts
     this.offerMs = offerMs
