@@ -6120,6 +6120,8 @@ export interface DiscoveryChain {
   Protocol: string
   /** The metadata of its `service-defaults`. */
   ServiceMeta?: Record<string, string>
+  /** Those of its defaults, if they came from Consul. */
+  EnvoyExtensions: Array<Record<string, unknown>>
   /** The key of the first step in `Nodes`. */
   StartNode: string
   /** The steps. */

@@ -449,6 +449,10 @@ export const conditionTable = {
     "A proxy's token was deleted or has lost its permissions",
     "Restore the token's permissions, or restart the proxy with another token",
   ),
+  'proxy-closed': action(
+    'A proxy refuses calls, because it cannot apply an Envoy extension or a raw listener that came from Consul',
+    '[Replace and remove it](mesh/entries.md#migrating-from-consul)',
+  ),
   'proxy-deregistered': action(
     'An Envoy proxy is still running after it was deregistered, and keeps its last rules',
     'Stop it, or register it again',

@@ -203,7 +203,9 @@ test('a restore names the fields of config entries that have no effect here', as
   await snapshot('save', file('mesh.snap'))
   expect(await snapshot('restore', file('mesh.snap'))).toMatchObject({
     code: 0,
-    stderr: expect.stringMatching(/have no effect .*:\n {2}service-defaults\/web: EnvoyExtensions/),
+    stderr: expect.stringMatching(
+      /refuse all calls .*:\n {2}service-defaults\/web: the Envoy extension[^]*do not apply them:\n {2}service-defaults\/web: EnvoyExtensions/,
+    ),
   })
 })
 

@@ -24,6 +24,10 @@ const chain = returned(
     Default: 'No config entry shapes it.',
     Protocol: "The service's protocol.",
     ServiceMeta: 'The metadata of its `service-defaults`.',
+    EnvoyExtensions: about(
+      list(freeForm('An extension.')),
+      'Those of its defaults, if they came from Consul.',
+    ),
     StartNode: 'The key of the first step in `Nodes`.',
     Nodes: 'The steps.',
     Type: 'The kind of step.',

@@ -142,6 +142,10 @@ const common: readonly (readonly [setting: string, read: (self: AgentSelf) => Se
   ['domain', ({ DebugConfig }) => DebugConfig?.['DNSDomain'] as Setting],
   ['acl.enabled', (self) => aclOf(self).ACLsEnabled],
   ['acl.default_policy', (self) => aclOf(self).ACLsEnabled && aclOf(self).ACLDefaultPolicy],
+  [
+    'acl.enable_key_list_policy',
+    (self) => (aclOf(self).ACLsEnabled ? aclOf(self).ACLEnableKeyListPolicy : undefined),
+  ],
 ]
 
 function aclOf({ DebugConfig = {} }: AgentSelf): Readonly<Record<string, Setting>> {
@@ -151,9 +155,20 @@ function aclOf({ DebugConfig = {} }: AgentSelf): Readonly<Record<string, Setting
   return { ...(DebugConfig as Readonly<Record<string, Setting>>), ...newer }
 }
 
+const statedIntentionPolicy = ({ DebugConfig }: AgentSelf): Setting =>
+  DebugConfig?.['DefaultIntentionPolicy'] as Setting
+
+function intentionPolicyOf(self: AgentSelf): Setting {
+  const { ACLsEnabled, ACLDefaultPolicy } = aclOf(self)
+  return statedIntentionPolicy(self) || (ACLsEnabled ? ACLDefaultPolicy : 'allow')
+}
+
 function* aboutOurs({ consul, ours }: Facts): Iterable<Finding> {
   if (!ours) return
-  for (const [setting, read] of common) {
+  // If neither side sets it, it follows from the ACL settings.
+  const isStated = [consul, ours].some(statedIntentionPolicy)
+  const ofIntentions = isStated ? [['default_intention_policy', intentionPolicyOf] as const] : []
+  for (const [setting, read] of [...common, ...ofIntentions]) {
     const [theirs, here] = [read(consul), read(ours)]
     if (theirs === undefined || theirs === here) continue
     yield find('solve', `${setting} is ${theirs} in Consul and ${here} in the new cluster: make them equal`)

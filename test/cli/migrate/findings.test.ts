@@ -99,6 +99,28 @@ test('what must be solved first comes first', async () => {
   expect(found.slice(5).join('\n')).not.toMatch(/^solve/m)
 })
 
+const denying = { ACLsEnabled: true, ACLDefaultPolicy: 'deny' }
+
+test.each([
+  [{ DefaultIntentionPolicy: 'deny' }, {}, ['default_intention_policy is deny in Consul and allow']],
+  [
+    denying,
+    { ...denying, DefaultIntentionPolicy: 'allow' },
+    ['default_intention_policy is deny in Consul and allow'],
+  ],
+  [{ ...denying, DefaultIntentionPolicy: 'deny' }, denying, []],
+  [
+    { ...denying, ACLEnableKeyListPolicy: true },
+    { ...denying, ACLEnableKeyListPolicy: false },
+    ['acl.enable_key_list_policy is true in Consul and false'],
+  ],
+])('with %j in Consul and %j here, it stops for %j', async (theirs, own, expected) => {
+  const facts = await factsOf('1.8.7', { consul: selfOf('1.21.4', theirs), ours: selfOf('1.22.0', own) })
+  expect(texts(findingsOf(facts)).filter((text) => text.startsWith('solve'))).toEqual(
+    expected.map((part) => expect.stringContaining(part)),
+  )
+})
+
 test.each([
   ['1.7.4', 'solve: Consul 1.7.4 is too old'],
   ['2.0.0', 'different: Consul 2.0.0 is newer'],
@@ -214,8 +236,19 @@ test.each([
     'solve: Upstreams in a peer',
   ],
   ['mesh-gateway', {}, 'different: Mesh gateways do not route to peers'],
-  ['connect-proxy', { EnvoyExtensions: [{ Name: 'builtin/ext-authz' }] }, 'an extension rejects get through'],
-  ['connect-proxy', { Config: { envoy_public_listener_json: '{}' } }, 'instead of their raw Envoy JSON'],
+  [
+    'connect-proxy',
+    { EnvoyExtensions: [{ Name: 'builtin/ext-authz' }] },
+    "solve: Proconsul's agents cannot apply",
+  ],
+  ['api-gateway', { EnvoyExtensions: [{ Name: 'builtin/lua' }] }, "solve: Proconsul's agents cannot apply"],
+  ['connect-proxy', { EnvoyExtensions: [{ Name: 'builtin/otel-access-logging' }] }, 'lost: On Proconsul'],
+  [
+    'connect-proxy',
+    { Config: { envoy_public_listener_json: '{}' } },
+    "solve: Proconsul's agents cannot apply",
+  ],
+  ['connect-proxy', { Config: { envoy_local_cluster_json: '{}' } }, 'instead of their raw Envoy JSON'],
   ['connect-proxy', { MutualTLSMode: 'permissive' }, 'reject callers without mutual TLS'],
 ])('a %s with %j is named with the consequence, and a plain sidecar is not', async (kind, settings, says) => {
   const survey = await newSurvey(0)

@@ -1,5 +1,6 @@
 /** Replication deletes only what came from the same primary, unless an operator agrees. */
 import { expect, onTestFinished, test } from 'vitest'
+import { Cancellation } from '../../../src/base/cancellation.ts'
 import { anonymousAccessorId } from '../../../src/base/failure.ts'
 import { silentLogger as log } from '../../../src/base/logger.ts'
 import { keepAccess } from '../../../src/features/acl/access-keeper.ts'
@@ -37,7 +38,7 @@ class Datacenter {
   async lead(): Promise<void> {
     const { registry, clock } = this
     const config = { primaryDatacenter: registry.datacenter, acl: {} } as ConfigWithAcl
-    await keepAccess({ registry, clock, log }, config).run()
+    await keepAccess({ registry, clock, log }, config).run(new Cancellation())
   }
 
   /** Replicates from a cluster that has the records of these names, until each table is copied or refused. */

@@ -1,6 +1,6 @@
 /** A service's discovery chain: the path of its traffic through routers, splitters and resolvers to targets. */
 import { membersOf } from '../../../records/decode.ts'
-import { meshGateway, transparentProxy } from '../../../records/proxy.ts'
+import { envoyExtension, meshGateway, transparentProxy } from '../../../records/proxy.ts'
 import { field, record } from '../../../records/record.ts'
 import {
   choice,
@@ -82,6 +82,8 @@ export const chain = record({
   default: field('Default', flag, omitted),
   protocol: field('Protocol', text),
   serviceMeta: field('ServiceMeta', dictionary(text), omitted),
+  /** Consul's agents apply some of them to the service's callers. */
+  envoyExtensions: field('EnvoyExtensions', list(envoyExtension), omitted),
   /** A key of `nodes`. */
   startNode: field('StartNode', text),
   nodes: field('Nodes', dictionary(chainNode)),

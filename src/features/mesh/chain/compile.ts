@@ -7,7 +7,7 @@ import { serviceSni } from '../names.ts'
 import { isHttpLike, type Chain, type ChainNode, type ChainOverrides } from './chain.ts'
 import type { ChainRoute, ChainSplit, ChainTarget } from './chain.ts'
 import { customizationHash } from './customization.ts'
-import { protocolOf, protocolOrigin } from './resolve-defaults.ts'
+import { extensionsOf, protocolOf, protocolOrigin } from './resolve-defaults.ts'
 import { headerCount, nestSplit } from './splits.ts'
 import { ChainError, checkExternal, failoversOf, isEmptyResolver, resolve, targetId } from './targets.ts'
 import { wholeService, type Destination, type Resolved } from './targets.ts'
@@ -72,6 +72,7 @@ class Compiler {
       default: target?.service === service,
       protocol,
       serviceMeta: this.#entries.get('service-defaults', service)?.meta ?? {},
+      envoyExtensions: extensionsOf(this.#entries, service),
       startNode: nodeKey(start),
       nodes: Object.fromEntries(this.#nodes),
       targets: Object.fromEntries(this.#targets),

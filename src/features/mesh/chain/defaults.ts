@@ -2,6 +2,7 @@
 import {
   accessLogs,
   emptyProxy,
+  envoyExtension,
   expose,
   meshGateway,
   proxyKind,
@@ -28,6 +29,7 @@ export const resolvedDefaults = record({
   mutualTlsMode: field('MutualTLSMode', text),
   mode: field('Mode', text),
   accessLogs: field('AccessLogs', accessLogs),
+  envoyExtensions: field('EnvoyExtensions', list(envoyExtension), { empty: 'omitted' }),
 })
 
 export type ResolvedDefaults = TypeOf<typeof resolvedDefaults>
@@ -82,6 +84,7 @@ export function mergeDefaults<Service extends { readonly proxy?: ServiceProxy }>
     transparentProxy: withFallback(proxy.transparentProxy, resolved.transparentProxy),
     mutualTlsMode: proxy.mutualTlsMode || resolved.mutualTlsMode,
     accessLogs: withFallback(proxy.accessLogs, resolved.accessLogs),
+    envoyExtensions: [...resolved.envoyExtensions, ...proxy.envoyExtensions],
   }
   return { ...service, proxy: merged }
 }

@@ -41,7 +41,13 @@ export function resolveDefaults(entries: Entries, request: DefaultsRequest): Res
     mutualTlsMode: last.mutualTlsMode || first.mutualTlsMode,
     mode: last.mode || first.mode,
     accessLogs: first.accessLogs,
+    envoyExtensions: extensionsOf(entries, request.service),
   }
+}
+
+export function extensionsOf(entries: Entries, service: string): ResolvedDefaults['envoyExtensions'] {
+  const both = [entries.get('proxy-defaults', 'global'), entries.get('service-defaults', service)]
+  return both.flatMap((entry) => entry?.envoyExtensions ?? [])
 }
 
 /** A service's protocol in chains. As in Consul, a `service-defaults` entry without a protocol hides the global protocol here. */
@@ -75,6 +81,8 @@ function upstreamConfigOf(upstream: UpstreamConfig | undefined): Config {
     Object.fromEntries(Object.entries(json).filter(([, value]) => value !== undefined))
   return {
     ...given({
+      envoy_listener_json: upstream.envoyListenerJson,
+      envoy_cluster_json: upstream.envoyClusterJson,
       protocol: upstream.protocol,
       connect_timeout_ms: upstream.connectTimeoutMs,
       limits: upstream.limits && defined(upstreamLimits.toJson(upstream.limits)),

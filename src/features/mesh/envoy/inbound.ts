@@ -7,13 +7,13 @@ import { isHttpLike } from '../chain/chain.ts'
 import type { MeshEntry } from '../entries/kinds/mesh.ts'
 import type { LoadBalancer } from '../entries/kinds/service-resolver.ts'
 import { serviceUri } from '../names.ts'
-import type { Intentions } from '../watch/proxy-state.ts'
+import { denyAll, type Intentions } from '../watch/proxy-state.ts'
 import type { EnvoyJson, Resource } from './resource.ts'
 import { allowedNames } from './callers.ts'
 import { ads, extension, extensionType, regex, resource, rulesText } from './json.ts'
 import { httpManager, pathFields, tcpProxy, type FilterOptions } from './listeners.ts'
 import { memoized } from './memo.ts'
-import { connectionRule, connectionRules, denyAll, requestRules, withMark, serviceUriStart } from './rbac.ts'
+import { connectionRule, connectionRules, requestRules, withMark, serviceUriStart } from './rbac.ts'
 import {
   alpnProtocols,
   leafReference,

@@ -8,8 +8,6 @@ import { distinct, escapeRegex, regex } from './json.ts'
 import { ambiguousPath, hiddenParent, spellingsOf } from '../intentions/paths.ts'
 import { headerMatchers } from './routes.ts'
 
-export const denyAll: Intentions = { list: [], defaultAllow: false }
-
 type Http = NonNullable<IntentionPermission['http']>
 
 /** The matchers in which Envoy and gRPC libraries differ. */

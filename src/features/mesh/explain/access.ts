@@ -1,6 +1,7 @@
 /** Determines which intention, or which default policy, applies to a call. */
 import { decideRequest, decidingIntention } from '../intentions/decision.ts'
 import { isHiddenByGrpc } from '../entries/hidden-headers.ts'
+import { unappliedGuard } from '../entries/unapplied.ts'
 import { wildcard, type DefaultPolicy, type Intention } from '../intentions/intention.ts'
 import { unstatedHeader } from './branches.ts'
 import {
@@ -56,6 +57,15 @@ export function explainAccess(call: Call, guard: Guard, intentions: TargetFacts[
   return intention.action === 'allow'
     ? say('ok', `${nameOf(intention)} allows it`)
     : say('failed', `${nameOf(intention)} denies it`, allowing(call, list))
+}
+
+/** Only our agents report on their hosts. Any other may be Consul's, where the extension decides. */
+export function explainExtensions({ id, kind, proxy, isLocal, report }: Instance): Finding[] {
+  const guard = unappliedGuard(kind, proxy)
+  if (guard === undefined) return []
+  if (!isLocal && !report) return [say('unknown', `${id} has ${guard}, which may reject the call`)]
+  const remedy = 'remove it from the defaults or the registration'
+  return [say('failed', `${id} refuses all calls, because it cannot apply ${guard}`, remedy)]
 }
 
 const nameOf = ({ sourceName, destinationName }: Intention): string => `${sourceName} => ${destinationName}`

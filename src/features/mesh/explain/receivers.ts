@@ -12,7 +12,7 @@ import {
   type End,
 } from './protocol.ts'
 import { lossProblem } from '../watch/datacenter-loss.ts'
-import { explainAccess, fallbackAt, type Call, type Guard } from './access.ts'
+import { explainAccess, explainExtensions, fallbackAt, type Call, type Guard } from './access.ts'
 import { nameOf, type Branch, type Target } from './branches.ts'
 import { explainIdentity, explainTrust } from './certificates.ts'
 import { about, valueOf, type Facts, type Finding, type Instance, type TargetFacts } from './facts.ts'
@@ -236,6 +236,7 @@ export class Receivers {
       : explainInboundLimit(service, instance.proxy.config)
     const rest = allOf([
       ...explainAnswering(instance, known),
+      ...explainExtensions(instance),
       ...behind,
       ...(link?.caFile ? [about('tls')('unchecked', outside)] : []),
       ...(isGateway && target.external

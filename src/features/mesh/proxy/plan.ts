@@ -75,7 +75,6 @@ function unsupportedOf({ registration: { proxy }, intentions }: SidecarState): s
     'MutualTLSMode "permissive" has no effect, so every caller needs a certificate':
       proxy.mutualTlsMode === 'permissive',
     'AccessLogs has no effect; -log-level=debug logs each connection': proxy.accessLogs.enabled,
-    'EnvoyExtensions have no effect': proxy.envoyExtensions.length > 0,
     'Config.telemetry has no effect; use -metrics-addr': 'telemetry' in proxy.config,
   }
   const forEnvoy = Object.keys(proxy.config).filter((key) => /^envoy_|^local_(request|idle)_/.test(key))
@@ -95,12 +94,10 @@ function inboundOf({ address, port, proxy }: Registration, warn: Warn): InboundP
   const listen = { host: textOf(config.bind_address) || address || '0.0.0.0', port: read('bind_port', port) }
   if (listen.port === 0) return undefined
   const local = localOf(proxy)
-  const extension = proxy.envoyExtensions.find(({ required }) => required)
-  const refusal = extension && `the required extension ${extension.name} needs Envoy`
   return {
     listen,
     local,
-    refusal: 'port' in local && local.port === 0 ? 'the proxy has no LocalServicePort' : refusal,
+    refusal: 'port' in local && local.port === 0 ? 'the proxy has no LocalServicePort' : undefined,
     connectionsMax: read('max_inbound_connections', connectionsMaxDefault),
     connectTimeoutMs: read('local_connect_timeout_ms', 1_000),
     handshakeTimeoutMs: read('handshake_timeout_ms', 10_000),

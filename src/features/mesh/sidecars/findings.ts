@@ -1,13 +1,14 @@
 /** What `migrate` reports about the proxies and gateways of a Consul cluster. Consul has merged their defaults into them. Pure. */
 import { about, type Findings, type Importance } from '../../../archive/finding.ts'
 import { emptyProxy, type ServiceProxy } from '../../../records/proxy.ts'
+import { onlyLogs, unappliedGuard, unappliedOutboundGuard } from '../entries/unapplied.ts'
 import { transparencyFindings } from './transparency-findings.ts'
 
 type Applies = (proxy: ServiceProxy, kind: string, meta: Readonly<Record<string, string>>) => boolean
 type Rule = readonly [Importance, text: string, applies: Applies]
 
 const withUpstreams = (proxy: ServiceProxy) => [proxy, ...proxy.upstreams]
-const rawJson = /^envoy_(public_listener|local_cluster|listener|cluster|listener_tracing)_json$/i
+const rawJson = /^envoy_(local_cluster|cluster|listener_tracing)_json$/i
 
 const rules: readonly Rule[] = [
   [
@@ -41,13 +42,20 @@ const rules: readonly Rule[] = [
     (_, kind) => kind === 'mesh-gateway',
   ],
   [
-    'lost',
-    "On Proconsul's agents, these proxies run without their Envoy extensions, so calls that an extension rejects get through",
-    ({ envoyExtensions }) => envoyExtensions.length > 0,
+    'solve',
+    "Proconsul's agents cannot apply Envoy extensions or raw listeners, and refuse the calls instead. Remove these settings, or keep Consul's agents for",
+    (proxy, kind) =>
+      unappliedGuard(kind, proxy) !== undefined ||
+      proxy.upstreams.some((upstream) => unappliedOutboundGuard(proxy, upstream) !== undefined),
   ],
   [
     'lost',
-    "On Proconsul's agents, these proxies get the usual listeners and clusters instead of their raw Envoy JSON",
+    "On Proconsul's agents, these proxies send no access logs to OpenTelemetry",
+    ({ envoyExtensions }) => envoyExtensions.some(onlyLogs),
+  ],
+  [
+    'lost',
+    "On Proconsul's agents, these proxies get the usual clusters, and no tracing, instead of their raw Envoy JSON",
     (proxy) =>
       withUpstreams(proxy).some(({ config }) =>
         Object.keys(config).some((key) => rawJson.test(key) && config[key]),

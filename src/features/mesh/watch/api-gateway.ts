@@ -3,6 +3,7 @@ import { decodeJson } from '../../../follow/follow.ts'
 import { boundGateway, boundPath, serviceNamesOn, type BoundGateway } from '../api-gateway/bound.ts'
 import { withoutRouter } from '../api-gateway/chains.ts'
 import type { Chain } from '../chain/chain.ts'
+import { unappliedGuard } from '../entries/unapplied.ts'
 import { required } from './derive.ts'
 import type { Query } from './answers.ts'
 import type { ApiGatewayState, CommonState, Registration, UpstreamState } from './proxy-state.ts'
@@ -31,16 +32,17 @@ function routerlessQuery(service: string): Query<Chain> {
 
 export function readApiGateway(
   reading: Reading,
-  { name: own, datacenter }: Registration,
+  { name: own, datacenter, kind, proxy }: Registration,
   previous: ApiGatewayState | undefined,
 ): Omit<ApiGatewayState, keyof CommonState> | undefined {
   const leaf = required(reading.read(leafQuery(own)))
   const wanted = required(reading.read(boundQuery(own)))
   if (!leaf || !wanted) return undefined
   const discovery = { datacenter, instances: 'connect' } as const
+  const isClosed = reading.closes('from outside', unappliedGuard(kind, proxy))
   const stateOf = (bound: BoundGateway): Omit<ApiGatewayState, keyof CommonState> => {
     const upstreams = new Map<string, UpstreamState>()
-    for (const name of serviceNamesOn(bound.ports)) {
+    for (const name of isClosed ? [] : serviceNamesOn(bound.ports)) {
       const chain = reading.read(routerlessQuery(name))
       const state = readUpstream(reading, { name, chain, discovery, previous: previous?.upstreams.get(name) })
       if (state) upstreams.set(name, state)

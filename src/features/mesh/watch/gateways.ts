@@ -3,18 +3,20 @@ import { foldCase } from '../../../state/topics.ts'
 import { hostOf, whyNotInLeaf } from '../ca/api/dns-names.ts'
 import { dnsNamesMax, serviceNameProblem } from '../ca/records.ts'
 import type { GatewayService } from '../catalog/gateway-service.ts'
+import { extensionLabel, guardingExtensions, unappliedGuard } from '../entries/unapplied.ts'
 import type { Query } from './answers.ts'
 import { required } from './derive.ts'
-import type {
-  CommonState,
-  Endpoint,
-  EntryOf,
-  ForwardedService,
-  IngressState,
-  LinkedService,
-  Registration,
-  TerminatingState,
-  UpstreamState,
+import {
+  denyAll,
+  type CommonState,
+  type Endpoint,
+  type EntryOf,
+  type ForwardedService,
+  type IngressState,
+  type LinkedService,
+  type Registration,
+  type TerminatingState,
+  type UpstreamState,
 } from './proxy-state.ts'
 import {
   chainQuery,
@@ -37,7 +39,7 @@ export function readIngress(
   gateway: Ingress,
   previous: IngressState | undefined,
 ): Omit<IngressState, keyof CommonState> | undefined {
-  const { name: own, datacenter } = gateway.registration
+  const { name: own, datacenter, kind, proxy } = gateway.registration
   const entry = required(reading.read(entryQuery('ingress-gateway', own)))
   const links = required(reading.read(gatewayServicesQuery(own)))
   if (!entry || !links) return undefined
@@ -50,14 +52,15 @@ export function readIngress(
   const certificate = readGatewayLeaf(reading, own, dnsNamesOf(entry.value, gateway), previous)
   const upstreams = new Map<string, UpstreamState>()
   const discovery = { datacenter, instances: 'connect' } as const
-  for (const name of new Set(links.value.map(({ service }) => service))) {
+  const isClosed = reading.closes('from outside', unappliedGuard(kind, proxy))
+  for (const name of new Set(isClosed ? [] : links.value.map(({ service }) => service))) {
     const chain = reading.read(chainQuery(name, {}))
     const state = readUpstream(reading, { name, chain, discovery, previous: previous?.upstreams.get(name) })
     if (state) upstreams.set(name, state)
   }
   if (!certificate) return undefined
   const services = links.value.filter(({ service }) => upstreams.has(service))
-  if (previous && reading.isPending && services.length < links.value.length) {
+  if (previous && !isClosed && reading.isPending && services.length < links.value.length) {
     // A listener that switches to another service stays open during the switch.
     const { entry: last, services: served } = previous
     const kept = [...previous.upstreams].map(([name, state]) => [name, upstreams.get(name) ?? state] as const)
@@ -125,7 +128,7 @@ function dnsNamesOf(
 
 export function readTerminating(
   reading: Reading,
-  { name, datacenter }: Registration,
+  { name, datacenter, kind, proxy }: Registration,
   previous: TerminatingState | undefined,
 ): Omit<TerminatingState, keyof CommonState> | undefined {
   const entry = required(reading.read(entryQuery('terminating-gateway', name)))
@@ -133,8 +136,9 @@ export function readTerminating(
   if (!entry || !links) return undefined
   if (links.isPartial) noteHiddenLinks(reading, entry.value?.services, links.value)
   const before = new Map(previous?.services.map((service) => [service.name, service]))
+  const isClosed = reading.closes('to its services', unappliedGuard(kind, proxy))
   const services = links.value.flatMap(
-    (link) => readLinked(reading, { link, datacenter }, before.get(link.service)) ?? [],
+    (link) => readLinked(reading, { link, datacenter, isClosed }, before.get(link.service)) ?? [],
   )
   return {
     kind: 'terminating-gateway',
@@ -146,6 +150,8 @@ export function readTerminating(
 interface Link {
   readonly link: GatewayService
   readonly datacenter: string
+  /** The whole gateway refuses all calls. */
+  readonly isClosed: boolean
 }
 
 function readLinked(
@@ -176,11 +182,13 @@ function readLinked(
   const isComplete = wanted?.unknownSubsets.length === 0
   const instances = isComplete || !previous ? wanted : readSubsets(reading, of, previous.resolver)
   if (!leaf || !intentions || !defaults || !resolver || !instances) return undefined
+  const guard = extensionLabel(guardingExtensions(defaults.value?.envoyExtensions, 'terminating-gateway'))
+  const isClosed = of.isClosed || reading.closes(`to ${JSON.stringify(name)}`, guard)
   return keepIfSame(previous, {
     name,
     link,
     leaf: leaf.value,
-    intentions: intentions.value,
+    intentions: isClosed ? denyAll : intentions.value,
     defaults: defaults.value,
     resolver: instances.resolver,
     endpoints: keepIfSame(previous?.endpoints, instances.endpoints),

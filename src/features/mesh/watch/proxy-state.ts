@@ -140,6 +140,8 @@ export interface Intentions {
   readonly defaultAllow: boolean
 }
 
+export const denyAll: Intentions = { list: [], defaultAllow: false }
+
 export interface UpstreamState {
   /** The name of the service or prepared query. */
   readonly name: string

@@ -1,8 +1,9 @@
 /** The part of the state that only a sidecar has. */
 import type { Upstream } from '../../../records/proxy.ts'
+import { unappliedGuard, unappliedOutboundGuard } from '../entries/unapplied.ts'
 import { required } from './derive.ts'
 import { destinationOf, readDestination } from './destination.ts'
-import type { CommonState, SidecarState, SidecarUpstream } from './proxy-state.ts'
+import { denyAll, type CommonState, type SidecarState, type SidecarUpstream } from './proxy-state.ts'
 import { intentionsQuery, leafQuery } from './queries.ts'
 import { readDerived } from './transparent.ts'
 import { keepIfSame } from './unchanged.ts'
@@ -17,7 +18,13 @@ export function readSidecar(
   { registration, roots, derivesUpstreams }: Sidecar,
   previous: SidecarState | undefined,
 ): Omit<SidecarState, keyof CommonState> | undefined {
-  const { destinationServiceName: service, upstreams: definitions } = registration.proxy
+  const { kind, proxy } = registration
+  const service = proxy.destinationServiceName
+  const isClosed = reading.closes(`to ${JSON.stringify(service)}`, unappliedGuard(kind, proxy))
+  const isCutOff = reading.closes('to upstreams', unappliedOutboundGuard(proxy))
+  const isOpen = (upstream: Upstream): boolean =>
+    !reading.closes(`to ${JSON.stringify(upstream.destinationName)}`, unappliedOutboundGuard(proxy, upstream))
+  const definitions = isCutOff ? [] : proxy.upstreams.filter(isOpen)
   const leaf = required(reading.read(leafQuery(service)))
   const intentions = required(reading.read(intentionsQuery(service)))
   const before = new Map(previous?.upstreams.map((each) => [destinationOf(each.definition), each]))
@@ -32,13 +39,13 @@ export function readSidecar(
     return reading.isPending ? (previous?.upstreams.filter(isReplaced) ?? []) : []
   })
   if (!leaf || !intentions) return undefined
-  const caller = { proxy: registration.proxy, intentions: intentions.value, own }
-  const isTransparent = derivesUpstreams && registration.proxy.mode === 'transparent'
+  const caller = { proxy, intentions: intentions.value, own }
+  const isTransparent = derivesUpstreams && !isCutOff && proxy.mode === 'transparent'
   const derived = isTransparent ? readDerived(reading, caller, previous?.derived) : undefined
   return {
     kind: 'connect-proxy',
     leaf: leaf.value,
-    intentions: intentions.value,
+    intentions: isClosed ? denyAll : intentions.value,
     upstreams: keepIfSame(previous?.upstreams, upstreams),
     ...(derived && { derived }),
   }

@@ -1,5 +1,6 @@
 /** Joins a chain with the endpoints of its targets, so that no change leaves a proxy without endpoints. */
 import type { Chain } from '../chain/chain.ts'
+import { closure } from '../entries/unapplied.ts'
 import { lossProblem } from './datacenter-loss.ts'
 import { isReallyHealthy } from './endpoints.ts'
 import type { Read } from './derive.ts'
@@ -32,6 +33,12 @@ export class Reading {
   constructor(read: Read, keptChains: KeptChains | undefined) {
     this.read = read
     this.keptChains = keptChains
+  }
+
+  /** Whether there is a guard that the proxy cannot apply to these calls. It must then refuse them. */
+  closes(calls: string, guard: string | undefined): boolean {
+    if (guard !== undefined) this.problems.add(closure(calls, guard))
+    return guard !== undefined
   }
 
   holdBack(service: string, reason: string): void {

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { Cancellation } from '../../../../src/base/cancellation.ts'
 import { failure } from '../../../../src/base/failure.ts'
+import { closure } from '../../../../src/features/mesh/entries/unapplied.ts'
 import { proxyConditions } from '../../../../src/features/mesh/xds/status/conditions.ts'
 import type { ProxyStatus } from '../../../../src/features/mesh/xds/status/proxy-status.ts'
 import { gapMsMax, holdMs, Reports } from '../../../../src/features/mesh/xds/status/reports.ts'
@@ -244,4 +245,22 @@ test('a built-in proxy follows while it reports, and only one that was accepted 
   expect(seen()).toEqual(['refused', 'proxy-refused'])
   connection.cancel()
   expect(seen()).toEqual(['disconnected'])
+})
+
+test('a proxy that refuses calls for an extension raises a condition, although it is in sync', () => {
+  const { proxy } = world()
+  const conditionsWith = (...missing: string[]) =>
+    proxyConditions([
+      {
+        status: proxy({ missing }),
+        isConnected: true,
+        state: 'following',
+        problem: undefined,
+        raisesCondition: false,
+      },
+    ])
+  expect(conditionsWith('cannot read the instances of "db"')).toEqual([])
+  expect(conditionsWith(closure('to "db"', 'the Envoy extension builtin/lua'))).toEqual([
+    { code: 'proxy-closed', message: expect.stringMatching(/"db-proxy".*builtin\/lua/) },
+  ])
 })
