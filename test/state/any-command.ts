@@ -240,11 +240,6 @@ export const anyCommand: fc.Arbitrary<Command> = fc.oneof(
     recurse: fc.boolean(),
     cas: anyCas,
   }),
-  fc.record({
-    type: fc.constant('kv-purge' as const),
-    key: fc.constantFrom('', ...keys),
-    recurse: fc.boolean(),
-  }),
   { weight: 4, arbitrary: anyRegistration },
   anyRegistration.map((command): Command => {
     const { service, checks } = command

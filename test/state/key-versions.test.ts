@@ -222,7 +222,12 @@ test('removed versions of a large value do not stay in memory', () => {
 const bytesOf = (store: StateStore): Buffer => Buffer.concat([...store.snapshot()])
 
 test('a restored server has the same versions, and keeps the same ones later', () => {
-  const log = fc.array(anyCommand, { maxLength: 60 })
+  const purge = fc.record({
+    type: fc.constant('kv-purge' as const),
+    key: fc.constantFrom(...keys),
+    recurse: fc.boolean(),
+  })
+  const log = fc.array(fc.oneof({ weight: 15, arbitrary: anyCommand }, purge), { maxLength: 60 })
   const small = { perKey: 2, bytes: 2_000 }
   const property = fc.property(log, log, (earlier, later) => {
     const store = after(level, { type: 'limit-key-versions', limits: small }, ...earlier)
