@@ -80,9 +80,10 @@ test.each(['interval-not-announced', 'interval-without-offer'])(
   },
 )
 
-/** On some routes, 0.11.0 sends traffic to an instance with weight 0. */
-function withoutZeroWeight(step: Step): Step {
+/** 0.11.0 has no purge, and on some routes sends traffic to an instance with weight 0. */
+function forLastRelease(step: Step): Step {
   const { operation } = step
+  if (operation.type === 'delete-key') return { ...step, operation: { ...operation, purges: false } }
   if (operation.type !== 'override' || operation.parts?.weight !== 0) return step
   return { ...step, operation: { ...operation, parts: { weight: 3 } } }
 }
@@ -95,7 +96,7 @@ test.each([[3, ['b']], ...ifFull([23, []], [2, ['b', 's3']])] as const)(
     const onTrace = confirmations.note.bind(confirmations)
     const runner = Object.assign(new SimulatedRunner(registry, bundles), { oldAgents, onTrace })
     const drawn = registry.planOf(seed, false)
-    const steps = oldAgents.length > 0 ? drawn.steps.map(withoutZeroWeight) : drawn.steps
+    const steps = oldAgents.length > 0 ? drawn.steps.map(forLastRelease) : drawn.steps
     const plan = { ...drawn, steps, hasBusyServers: true }
     const { differences, isComplete } = await runner.run(plan, 30_000)
     expect(differences.map(describeDifference)).toEqual([])
