@@ -20,7 +20,7 @@ test('health and weight of an endpoint follow its checks', () => {
 
 test('an endpoint has the plain notation of its address, or Envoy would take it for a name', () => {
   const rows = ['[fd00::4]', '::ffff:10.42.0.60', 'db.example'].map((Address, at) =>
-    rowJson(at, 'passing', { Address }),
+    rowJson(at + 1, 'passing', { Address }),
   )
   const endpoints = endpointsOf(rows, { onlyPassing: false, isRemote: false })
   expect(endpoints.map(({ address }) => address).toSorted()).toEqual(['10.42.0.60', 'db.example', 'fd00::4'])
