@@ -90,3 +90,13 @@ test('each way to bring two blocks together warns once, and an explanation names
   expect(await explained('read')).toEqual({ Allow: false, Displaced: text })
   expect(await explained('write')).toEqual({ Allow: false })
 })
+
+test.for([
+  ['key "shop/*" { policy = "read" }', ['use key_prefix "shop/"']],
+  [keys('read', '/shop/'), ['do not begin with a slash']],
+  [exact(keys('read', '*')), ['use key_prefix ""']],
+  [keys('read', 'shop/'), []],
+] as const)('saving the key rule %s warns of %j', async ([Rules, hints]) => {
+  const { warnings } = await save(aclWorld(), 'policy', { Name: 'p', Rules })
+  expect(warnings).toEqual(hints.map((hint) => expect.stringContaining(hint)))
+})

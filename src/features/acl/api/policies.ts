@@ -26,6 +26,7 @@ import { withWarnings } from '../../../api/replies.ts'
 import type { Call } from '../../../api/call.ts'
 import { read } from '../../../api/reading/registry-context.ts'
 import { visibleToAll } from '../../../api/reading/visibility.ts'
+import { keyRuleWarnings } from './key-rule-warnings.ts'
 import { refuseLockout } from './last-manager.ts'
 
 export function listPolicies(context: AclContext, call: Call): Promise<ApiReply> {
@@ -92,10 +93,11 @@ async function savePolicy(context: AclContext, request: Call['request'], body: B
   return withWarnings(reply, [...warnings, ...(await warningsForPolicy(context, data))])
 }
 
-/** Returns warnings for the mistakes in namespace blocks that cannot be refused. */
+/** Returns warnings for the mistakes that cannot be refused. */
 function checkRules(rules: string, source: PolicySource): readonly string[] {
   try {
-    return readPolicy(rules, source).blocks.flatMap(blockWarnings)
+    const policy = readPolicy(rules, source)
+    return [...policy.blocks.flatMap(blockWarnings), ...keyRuleWarnings(policy)]
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error
     throw refusal(`Failed to parse ACL rules: ${error.message}`)
