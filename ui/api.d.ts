@@ -7674,6 +7674,8 @@ export interface SharedName {
   }
   /** Its first message has not been stored yet, so lookups fail. */
   Awaited?: boolean
+  /** The token may not see all of these. */
+  Hidden?: 'instances'
   /** The local instances of this name, which no lookup returns. */
   LocalInstances: number
   /** The first 20 of their nodes. */
@@ -7695,6 +7697,8 @@ export interface ImportSummary {
   }
   /** Its first message has not been stored yet, so lookups fail. */
   Awaited?: boolean
+  /** The token may not see all of these. */
+  Hidden?: 'instances'
 }
 
 /** A peering with the health of its imports. */
@@ -7743,6 +7747,8 @@ export interface NamespaceSummary {
   Production?: boolean
   /** The token sees no service there, and lacks the rights to tell that there is none. */
   ServicesHidden?: boolean
+  /** The token sees a service there without all its instances or sidecars. */
+  PartlyHidden?: boolean
   /** Its services, including those that are gone. */
   Services: number
   /** Those that are gone, down, flapping or degraded. */

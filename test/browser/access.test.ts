@@ -266,7 +266,7 @@ test.each(['this tab', 'another tab'])(
       page.waitForEvent('dialog').then((question) => question.dismiss()),
       where === 'this tab'
         ? button('Log out').dispatchEvent('click')
-        : page.evaluate(`new BroadcastChannel('proconsul-token').postMessage({ ended: '${management}' })`),
+        : page.evaluate(`new BroadcastChannel('proconsul-token').postMessage({ token: '', at: Date.now() })`),
     ])
     await page.evaluate('history.back()')
     await page.getByRole('alert').getByText('vault/password').waitFor()

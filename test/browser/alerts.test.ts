@@ -93,6 +93,15 @@ test('an alert is delivered, silenced with the keyboard, and leaves when its ser
   expect(await agent.get(`/v1/health/silences?token=${token}`)).toMatchObject([
     { Service: 'shop', Reason: 'migration' },
   ])
+  await page.keyboard.press('Enter')
+  expect(await page.getByLabel('Reason').inputValue()).toBe('migration')
+  expect(await page.locator('dialog option:checked').textContent()).toMatch(/^unchanged: until/)
+  await Promise.all([
+    page.waitForResponse(
+      (each) => each.url().includes('/silence') && each.request().method() === 'PUT' && each.ok(),
+    ),
+    page.keyboard.press('Enter'),
+  ])
   await page.getByRole('button', { name: 'End silence' }).press('Enter')
   await page.getByRole('dialog').waitFor()
   await page.keyboard.press('Enter')

@@ -48,13 +48,14 @@ test.each([
   await page.getByRole('heading', { name: 'All is well' }).waitFor()
 })
 
-test('without access control, an incident names a deleted key, and that it may be a symptom', async () => {
+test('without access control, an incident names a key that a person has deleted', async () => {
   await agent.put('/v1/agent/service/register', { Name: 'till', Check: { TTL: '1h', Status: 'passing' } })
   await agent.put('/v1/kv/till/password', 'secret')
   await agent.put('/v1/txn', [{ KV: { Verb: 'delete', Key: 'till/password' } }])
   await agent.put('/v1/agent/check/fail/service:till')
   await page.goto(`http://${agent.host}:8500/ui/`)
-  await page.locator('.before', { hasText: /till\/password was deleted.*Only a symptom/ }).waitFor()
+  await page.locator('.before', { hasText: /till\/password was deleted.*View/ }).waitFor()
+  expect(await page.getByText('Only a symptom').count()).toBe(0)
 })
 
 test('a view that throws is replaced by its error, and the other views still work', async () => {

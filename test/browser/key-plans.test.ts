@@ -270,14 +270,11 @@ test('a token that can only read sees the plan, and learns why nothing was writt
   const index = await write('read/', { a: '1' })
   await logIn(await tokenFor('key_prefix "read" { policy = "read" }'))
   await open(`kv/read/?view=changes&change=${index}`)
-  await sees('keys that you cannot read, they are neither shown nor undone')
-  await button('Undo this change').click()
-  await button('Delete 1 key').click()
-  await sees(/Nothing was written.*Permission denied.*Log in with another token/)
+  await sees(/Seeing or undoing a change needs key:write.*Log in with another token/)
   await open('kv/read2/?view=compare&from=read')
   await button(/^Copy 1/).click()
   await confirm('Copy 1 key')
-  await sees(/Nothing was written.*Permission denied/)
+  await sees(/Nothing was written.*Permission denied.*Log in with another token/)
 })
 
 test('with a token for half of a folder, each view says so, and no hidden key is called missing', async () => {
@@ -381,7 +378,7 @@ test('a logout in another tab takes the token and the searched text from a tab w
   await page.getByLabel('Rules').fill('# long work')
   await Promise.all([
     page.waitForEvent('dialog').then((question) => question.dismiss()),
-    page.evaluate(`new BroadcastChannel('proconsul-token').postMessage({ ended: '${management}' })`),
+    page.evaluate(`new BroadcastChannel('proconsul-token').postMessage({ token: '', at: Date.now() })`),
   ])
   await page.evaluate('history.back()')
   expect(await page.getByLabel('Text to find').inputValue()).toBe('')

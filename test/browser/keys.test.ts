@@ -83,27 +83,20 @@ test('TOML and XML are checked, and can be saved despite an error', async () => 
   expect(await stored('shop/config.toml')).toBe('a = yes')
 })
 
-test('the error of a failed save disappears when the agent responds again', async () => {
+test('a failed save keeps the text, and its error ends with the next attempt', async () => {
   await agent.put('/v1/kv/shop/hours', '9 to 5')
   await open('kv/shop/hours')
   await button('Edit').click()
   await value().fill('9 to 6')
   await page.route(/hours\?cas/, (route) => route.abort())
-  const isSeen = Promise.withResolvers<void>()
-  await page.route('**/v1/status/leader', async (route) => {
-    await isSeen.promise
-    await route.continue()
-  })
   await button('Save').click()
   const error = page.getByRole('alert').getByText('The agent did not respond')
   await error.waitFor()
-  isSeen.resolve()
-  await error.waitFor({ state: 'detached' })
   expect(await value().inputValue()).toBe('9 to 6')
   await page.unroute(/hours\?cas/)
   await button('Save').click()
   await button('Edit').waitFor()
-  expect(await stored('shop/hours')).toBe('9 to 6')
+  expect([await stored('shop/hours'), await error.count()]).toEqual(['9 to 6', 0])
 })
 
 test('a folder is exported, deleted and imported again', async () => {

@@ -256,7 +256,7 @@ async function stageEveryState(): Promise<void> {
   )
   await report(longName, `${longName}-1`, 'warning', 'slow', [...tags, 'production', 'prometheus', 'v1'])
   await report('fresh', 'fresh-1', 'critical')
-  for (const status of ['critical', 'passing', 'critical', 'passing', 'critical'])
+  for (const status of ['critical', 'passing', 'critical', 'passing', 'critical', 'passing'])
     await report('shaky', 'shaky-1', status, 'timeout')
   await report('lost', 'lost-1', 'critical', 'refused')
   await remove('lost-1')

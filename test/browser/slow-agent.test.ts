@@ -82,19 +82,12 @@ test('text typed while an earlier version of it is being saved stays', async () 
   expect(await field.inputValue()).toBe(rules('c'))
 })
 
-test('the heading has the focus after a login, even if the old page is drawn once more', async () => {
-  const releaseSelf = await hold(/agent\/self/)
+test('the heading has the focus after a login, even if the agent is slow to describe itself', async () => {
   await open('access')
   await page.getByLabel('Secret ID').fill(management)
-  const releasePage = await hold(/ui\/access$/)
-  const reloading = page.waitForRequest(/ui\/access$/)
-  // Not through the browser's input, which would wait for the new page.
-  await page.evaluate(`document.querySelector('form').requestSubmit()`)
-  await reloading
-  releaseSelf()
-  // The old page goes on polling, and has drawn the answer by then.
-  for (let polls = 0; polls < 2; polls++) await page.waitForRequest(/raft\/configuration/)
-  releasePage()
+  const releaseSelf = await hold(/agent\/self/)
+  await page.keyboard.press('Enter')
   await button('Log out').waitFor()
+  releaseSelf()
   expect(await page.evaluate('document.activeElement.tagName')).toBe('H1')
 })

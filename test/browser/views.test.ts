@@ -149,6 +149,7 @@ test('unsaved text is still there after visiting other views', async () => {
   await value().waitFor()
   expect(await value().inputValue()).toBe('a long text')
   await button('Cancel').click()
+  await button('Discard draft').click()
   await page.locator('pre', { hasText: 'first' }).waitFor()
 })
 

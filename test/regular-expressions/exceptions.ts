@@ -17,6 +17,7 @@ export const exceptions: Readonly<Record<string, string>> = {
   'src/config/tls-files.ts /-----BEGIN [A-Z ]*PRIVATE': "it reads only the operator's key file",
   'src/key-plan/shell-pattern.ts new RegExp(':
     'the user writes the pattern in a flag, and it runs in that command',
+  'ui/keys/code.tsx ': 'it colours only lines of up to 1,000 characters',
 }
 
 /** Patterns that a function composes are checked with these values. A comment says why others are no slower. */
@@ -34,4 +35,7 @@ export const examples: Readonly<Record<string, Example>> = {
   'src/features/mesh/entries/validation/envoy-pattern.ts new RegExp(': { name: 'Ogham' },
   // The text is escaped, so the pattern has no repetition.
   'src/key-plan/search.ts new RegExp(': { text: '(a+)+$', ignoresCase: true },
+  'ui/keys/value-search.tsx new RegExp(': { query: { text: '(a+)+$', ignoresCase: true } },
+  // A marker has only letters and digits.
+  'ui/keys/yaml-layout.ts new RegExp(': { marker: 'scalar7' },
 }

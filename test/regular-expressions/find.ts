@@ -57,8 +57,12 @@ function evaluate(script: string, example: Example): Expression['pattern'] {
   }
 }
 
-export function expressionsIn(text: string, exampleFor: (code: string) => Example | undefined): Expression[] {
-  const program = parseAst(text, { lang: 'ts' })
+export function expressionsIn(
+  text: string,
+  exampleFor: (code: string) => Example | undefined,
+  lang: 'ts' | 'tsx' = 'ts',
+): Expression[] {
+  const program = parseAst(text, { lang })
   const nodes = nodesOf(program)
   const textOf = ({ start, end }: ESTree.Span): string => text.slice(start, end)
   const isInFunction = ({ start, end }: ESTree.Span): boolean =>

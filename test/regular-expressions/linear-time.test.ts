@@ -1,4 +1,4 @@
-/** An agent has one thread, so a single slow match stops its DNS, its API and its heartbeats. */
+/** An agent has one thread, so a single slow match stops its DNS, its API and its heartbeats. It freezes the web UI too. */
 import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { check } from 'recheck'
@@ -33,15 +33,19 @@ const keyIn = (list: object, name: string): string | undefined =>
 
 function expressionsOf(file: string): (Expression & { file: string; name: string })[] {
   const exampleFor = (code: string) => examples[keyIn(examples, `${file} ${code}`) ?? '']
-  const found = expressionsIn(readFileSync(join(root, file), 'utf8'), exampleFor)
+  const found = expressionsIn(
+    readFileSync(join(root, file), 'utf8'),
+    exampleFor,
+    file.endsWith('x') ? 'tsx' : 'ts',
+  )
   return found.map((each) => ({ ...each, file, name: `${file} ${each.code}` }))
 }
 
 test(
-  'each regular expression in src/ takes linear time, or is an exception',
+  'each regular expression in src/ and ui/ takes linear time, or is an exception',
   { timeout: 1_800_000 },
   async () => {
-    const all = globSync('src/**/*.ts', { cwd: root }).toSorted().flatMap(expressionsOf)
+    const all = globSync(['src/**/*.ts', 'ui/**/*.{ts,tsx}'], { cwd: root }).toSorted().flatMap(expressionsOf)
     expect(all.length).toBeGreaterThan(500)
     const wrong: string[] = []
     const used = new Set(all.map(({ name }) => keyIn(examples, name)))

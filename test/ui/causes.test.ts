@@ -1,7 +1,7 @@
 /** Which state the web page gives a service, and how it attributes failures to their causes. */
 import { expect, test } from 'vitest'
 import type { Check, Timeline } from '../../ui/api.d.ts'
-import { causesOf, takesNoTraffic } from '../../ui/catalog/causes.ts'
+import { causesOf } from '../../ui/catalog/causes.ts'
 import type { ClusterNode } from '../../ui/catalog/cluster-nodes.ts'
 import { listedServices, type Summary } from '../../ui/catalog/listed.ts'
 
@@ -110,16 +110,10 @@ test('a sidecar that is gone has a row only if its service is not', () => {
 })
 
 test.each([
-  ['', true],
-  ['critical', true],
-  ['passing', false],
-])('a flapping service with the status "%s" is an outage: %s', (Status, expected) => {
-  const cause = {
-    kind: 'service',
-    name: 'web',
-    state: 'flapping',
-    timeline: timeline('web', { Status }),
-    checks: [],
-  } as const
-  expect(takesNoTraffic(cause)).toBe(expected)
+  [{ Status: '', OutageSince: '2027-01-01T00:00:00Z' }, 'gone'],
+  [{ Status: 'critical', OutageSince: '2027-01-01T00:00:00Z' }, 'down'],
+  [{ Status: 'passing' }, 'flapping'],
+])('a flapping service with %j is %s', (fields, state) => {
+  const timelines = [timeline('web', { State: 'flapping', ...fields })]
+  expect(causes([], [service('web', ['host-1'])], [], timelines)).toEqual([`${state} service web`])
 })

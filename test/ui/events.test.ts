@@ -19,12 +19,11 @@ const change = (index: number, ServiceName: string, more = {}) =>
     To: 'critical',
     ...more,
   }) as HealthChange
-const rowsOf = (sources: object) =>
-  grouped(eventsOf(sources, 100).events).map((row) => row.map(({ index }) => index))
+const rowsOf = (sources: object) => grouped(eventsOf(sources)).map((row) => row.map(({ index }) => index))
 
 test('a failed node is one event that names its services', () => {
   const health = [change(5, 'web', { Inherited: true }), change(5, 'db', { Inherited: true }), change(5, '')]
-  expect(eventsOf({ health }, 100).events).toMatchObject([{ affected: ['db', 'web'] }])
+  expect(eventsOf({ health })).toMatchObject([{ affected: ['db', 'web'] }])
 })
 
 test('maintenance by an override is told once, and a shift of traffic is one row', () => {
@@ -45,12 +44,18 @@ test('maintenance by an override is told once, and a shift of traffic is one row
   expect(rowsOf({ health, traffic })).toEqual([[9, 9], [6], [5]])
 })
 
-test('all lists end where a full one ends, so that no period looks quiet by mistake', () => {
-  const { events, completeFrom } = eventsOf(
-    { keys: [edit(9), edit(7)], health: [change(3, 'web')], leaders: [{ ...at(8), Node: 'n1' }] },
-    2,
-  )
-  expect([events.map(({ kind }) => kind), completeFrom]).toEqual([['keys', 'leaders', 'keys'], 7_000])
+test('many keys push out no other event, and their oldest says that there are more', () => {
+  const sources = {
+    keys: [edit(9), edit(7)],
+    health: [change(3, 'web')],
+    leaders: [{ ...at(8), Node: 'n1' }],
+  }
+  expect(eventsOf(sources, true)).toMatchObject([
+    { isAtEdge: false },
+    { kind: 'leaders' },
+    { isAtEdge: true },
+    { kind: 'health' },
+  ])
 })
 
 test('failures of a service within a minute share a row, and so do many keys', () => {
@@ -85,5 +90,5 @@ test('the overview has one line for flapping, and none for a sidecar that fails 
     change(700, 'pay-sidecar-proxy'),
     change(100, 'web'),
   ]
-  expect(essentials(eventsOf({ health }, 100).events).map(({ index }) => index)).toEqual([900, 799, 700, 100])
+  expect(essentials(eventsOf({ health })).map(({ index }) => index)).toEqual([900, 799, 700, 100])
 })

@@ -38,6 +38,11 @@ test('HCL is indented by its brackets, except for heredocs', async () => {
 test('the first error has its line', async () => {
   expect(await faultIn('hcl', 'a {\n  b = "x\n}')).toEqual({ line: 2, problem: 'unmatched', found: '"' })
   expect(await faultIn('hcl', 'a {\n  b {\n}')).toEqual({ line: 1, problem: 'unmatched', found: '{' })
+  expect(await faultIn('hcl', `a = 1\n${'/* '.repeat(100_000)}`)).toEqual({
+    line: 2,
+    problem: 'unmatched',
+    found: '/*',
+  })
   expect(await faultIn('json', '{\n"a": 1,\n}')).toMatchObject({ line: 3 })
   expect(await faultIn('json', '{\n"a": [],\n"b": x,\n"c": 1\n}')).toMatchObject({ line: 3, found: 'x' })
   expect(await faultIn('json', '')).toBeUndefined()

@@ -3,6 +3,7 @@ import { expect, test } from 'vitest'
 import type {
   Check,
   Graph,
+  HealthChange,
   KeyEdit,
   Node,
   OpenAlert,
@@ -17,6 +18,7 @@ import { listedServices } from '../../ui/catalog/listed.ts'
 import { failingCallsByService } from '../../ui/catalog/needed-calls.ts'
 import { callsOf } from '../../ui/graph/calls.ts'
 import { eventsOf, type KeyEvent } from '../../ui/history/events.ts'
+import { changesBefore } from '../../ui/incidents/changes.ts'
 import { downIn, incidentsOf } from '../../ui/incidents/incidents.ts'
 import { failureOf } from '../../ui/incidents/suspect.ts'
 
@@ -108,33 +110,30 @@ function analyse({
   const services = listedServices(summaries, Object.keys(placed).map(timelineOf), failing, {
     failingCalls: failingCallsByService(graph),
   })
-  const { events } = eventsOf(
-    {
-      keys: Object.entries(keys).map(
-        ([name, minute]) =>
-          ({
-            Key: name.replaceAll(/^-|@$/g, ''),
-            Kind: name.startsWith('-') ? 'deleted' : 'changed',
-            Index: minute,
-            Time: timeAt(minute),
-            ...(name.endsWith('@') && { Author: { AccessorID: 'mei' } }),
-          }) as KeyEdit,
-      ),
-      traffic: intentions.map(
-        ([minute, Source, Name, From, To]) =>
-          ({
-            Kind: 'intention',
-            Time: timeAt(minute),
-            Source,
-            Name,
-            From,
-            To,
-            Fields: [''],
-          }) as TrafficChange,
-      ),
-    },
-    100,
-  )
+  const events = eventsOf({
+    keys: Object.entries(keys).map(
+      ([name, minute]) =>
+        ({
+          Key: name.replaceAll(/^-|@$/g, ''),
+          Kind: name.startsWith('-') ? 'deleted' : 'changed',
+          Index: minute,
+          Time: timeAt(minute),
+          ...(name.endsWith('@') && { Author: { AccessorID: 'mei' } }),
+        }) as KeyEdit,
+    ),
+    traffic: intentions.map(
+      ([minute, Source, Name, From, To]) =>
+        ({
+          Kind: 'intention',
+          Time: timeAt(minute),
+          Source,
+          Name,
+          From,
+          To,
+          Fields: [''],
+        }) as TrafficChange,
+    ),
+  })
   const failures = causesOf(nodes, services, failing, timelineOf)
   return {
     services,
@@ -382,4 +381,26 @@ test.each([
       ({ key, victims }) => `${key}: ${victims.map(({ Name }) => Name).join(' ')}`,
     ),
   ).toEqual(expected)
+})
+
+test('within the second of a failure, only an earlier write is a suspect', () => {
+  const edit = (Key: string, Index: number): KeyEdit => ({ Key, Index, Kind: 'changed', Time: timeAt(1) })
+  const failure = {
+    Index: 2,
+    Time: timeAt(1),
+    Kind: 'check',
+    Node: 'n',
+    ServiceName: 'db',
+    To: 'critical',
+  } as HealthChange
+  const events = eventsOf({ health: [failure], keys: [edit('db/rollback', 3), edit('db/pool', 1)] })
+  expect(changesBefore(60_000, 'db', new Set(), events).change).toMatchObject({ edit: { Key: 'db/pool' } })
+})
+
+test('no change is blamed before those of that time are loaded', () => {
+  const { services, failures } = analyse({ failed: { db: 30 } })
+  const events = eventsOf({ keys: [{ Key: 'motd', Index: 1, Kind: 'changed', Time: timeAt(30) }] })
+  const blamed = (isCovered: boolean) =>
+    incidentsOf(failures, { nodes: [], services, events, coversBefore: () => isCovered })[0]?.before.change
+  expect([true, false].map((isCovered) => blamed(isCovered) !== undefined)).toEqual([true, false])
 })

@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest'
 import type { Graph, Instance, Timeline } from '../../ui/api.d.ts'
 import { rateInstances } from '../../ui/catalog/instance-verdicts.ts'
+import { callsOf } from '../../ui/graph/calls.ts'
 import { listedService } from '../../ui/catalog/listed.ts'
 import { failingCallsByService } from '../../ui/catalog/needed-calls.ts'
 import { serviceVerdict, type ServiceFacts, type ServiceVerdict } from '../../ui/catalog/service-verdict.ts'
@@ -18,6 +19,10 @@ test.each<[ServiceFacts, string]>([
   [{ state: 'maintenance', sidecars: 'down', failingCalls }, 'maintenance instances'],
   [{ state: 'passing', failingCalls, isOutdated: true }, 'warning calls'],
   [{ state: 'passing', isOutdated: true }, 'warning outdated'],
+  [{ state: 'passing', hidden: 'proxies' }, 'warning hidden-proxies'],
+  [{ state: 'passing', hidden: 'instances' }, 'warning hidden-instances'],
+  [{ state: 'maintenance', hidden: 'instances' }, 'warning hidden-instances'],
+  [{ state: 'down', hidden: 'proxies' }, 'down instances'],
   [{ state: 'degraded', failingCalls, isOutdated: true }, 'degraded instances'],
 ])('the verdict of %j is %s', (facts, expected) => expect(inWords(serviceVerdict(facts))).toBe(expected))
 
@@ -106,4 +111,18 @@ test('only calls that are known and needed count against their caller', () => {
   expect([...failingCallsByService(graph)]).toEqual([
     ['web', [...failingCalls, { to: 'mail', reason: 'no-instance' }]],
   ])
+})
+
+test('a service whose visible instances fail is not called down while others are hidden', () => {
+  const records = { name: 'web', instances: [instance('a', 'critical')], sidecars: [], timelines: [] }
+  expect(listedService({ ...records, hidden: 'instances' })?.verdict.state).toBe('degraded')
+})
+
+test('what flaps is down or critical while nothing of it is healthy', () => {
+  const Instances = { passing: 0, warning: 0, critical: 2, starting: 0, maintenance: 0 }
+  const vertex = { ID: '/web', Kind: '', State: 'flapping', Instances } as const
+  expect(callsOf({ Vertices: [vertex], Edges: [] }).verdictOf(vertex)?.state).toBe('down')
+  const timelines = [{ Node: 'host', ServiceID: 'a', State: 'flapping' } as Timeline]
+  const [rated] = rateInstances([instance('a', 'critical')], { proxies: [], timelines, outdated: new Set() })
+  expect(rated?.verdict.state).toBe('critical')
 })

@@ -36,3 +36,8 @@ test.each([
   const known = { names: ['default', 'a', 'b', 'dev', 'prod'], production: ['prod'], open: 'dev' }
   expect(columnsOf(chosen, known).join()).toBe(expected)
 })
+
+test('`default` gets no column for a folder that it lacks', () => {
+  const known = { names: ['default', 'dev', 'prod'], production: ['prod'], open: 'default' }
+  expect(columnsOf('', { ...known, lacking: ['default', 'prod'] })).toEqual(['dev', 'prod'])
+})

@@ -23,7 +23,7 @@ export function CallbackView(): ComponentChildren {
     history.replaceState(null, '', location.pathname)
     const pending = takePendingLogin()
     finishLogin(pending, given).then(
-      () => setIsRenewed(Boolean(pending?.replaces)),
+      () => setIsRenewed(Boolean(pending?.isRenewal)),
       ({ message }: Error) => setFailure({ reason: message, goal: pending ?? { next: root } }),
     )
   }, [])
@@ -45,7 +45,7 @@ function FailedLogin({ reason, goal }: Failure): ComponentChildren {
       {reason.includes('binding rule') && <p>{say('askForRule')}</p>}
       <div class="actions">
         <ProviderButtons providers={providers} onChoose={(method) => beginLogin(method, goal)} />
-        {!goal.replaces && (
+        {!goal.isRenewal && (
           <a class="button" href={withParameters(`${root}access`, { next: goal.next })}>
             {say('useToken')}
           </a>

@@ -1,9 +1,11 @@
 /** The kinds of ACL records, with their texts and endpoints. */
-import type { AuthMethod, BindingRule, Policy, Role, Token } from '../api.d.ts'
+import type { AuthMethod, BindingRule, Policy, PolicySummary, Role, Token } from '../api.d.ts'
 import { request, type ApiRequest } from '../data/request.ts'
 import type { TextWith } from '../texts/types.ts'
 
-export type AccessRecord = Partial<Token & Omit<Policy, 'Datacenters'> & Role & AuthMethod & BindingRule>
+export type AccessRecord = Partial<
+  Token & Omit<Policy, 'Datacenters'> & Pick<PolicySummary, 'Datacenters'> & Role & AuthMethod & BindingRule
+>
 export type KindName = 'tokens' | 'policies' | 'roles' | 'auth-methods' | 'binding-rules'
 
 interface Kind {

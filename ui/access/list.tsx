@@ -15,7 +15,8 @@ import { grantsEverything } from './rights.ts'
 
 export function RecordList({ kind }: { kind: KindName }): ComponentChildren {
   const { texts, list, idOf } = kinds[kind]
-  const records = useLive(list).value
+  const live = useLive(list)
+  const records = live.value
   const roles = useLive(kind === 'tokens' && kinds.roles.list).value
   useTitle(say(texts.title))
   return (
@@ -38,6 +39,7 @@ export function RecordList({ kind }: { kind: KindName }): ComponentChildren {
       {records && (
         <Listing
           items={records}
+          responses={[live]}
           nameOf={titleOf}
           textOf={(record) =>
             [titleOf(record), record.Description, record.Selector, idOf(record), ...tagsOf(record)].join(' ')

@@ -1,4 +1,5 @@
 /** Login, through an identity provider or with a token's secret, and logout. */
+import { batch } from '@preact/signals'
 import type { ComponentChildren, TargetedSubmitEvent } from 'preact'
 import { useState } from 'preact/hooks'
 import { codeOf, fetchApi, reasonOf } from '../data/client.ts'
@@ -6,9 +7,9 @@ import { request } from '../data/request.ts'
 import { parameter, root } from '../parts/addresses.ts'
 import { say } from '../parts/language.tsx'
 import { useMounted } from '../parts/mount.ts'
-import { navigate } from '../parts/navigation.ts'
+import { navigate, openView } from '../parts/navigation.ts'
 import { hasLoginEnded, meetReader, person } from '../parts/reader.ts'
-import { logInWith, replaceToken, secret } from '../parts/session.ts'
+import { logInWith } from '../parts/session.ts'
 import { beginLogin, beginRenewal, rethrowUnanswered } from './oidc.ts'
 import { ProviderButtons, useProviders } from './providers.tsx'
 
@@ -59,18 +60,18 @@ export function LoginForm(): ComponentChildren {
 
 /** Checks a secret before it stores it. Rejects with a message for the user. */
 async function logIn(token: string): Promise<void> {
+  // The browser could not even send it.
+  if (!/^[ -~]*$/.test(token)) throw new Error(say('secretNotAscii'))
   const response = await fetchApi(request('GET /v1/acl/token/self'), { token, isLocal: true }).catch(
     rethrowUnanswered,
   )
   if (response.status === 403) throw new Error(say('unknownSecret'))
   if (!response.ok) throw new Error(say('loginRejected', { reason: (await response.text()).trim() }))
-  const next = nextView()
-  if (hasLoginEnded()) {
-    replaceToken(secret(), token)
-    return navigate(next ?? location.pathname + location.search)
-  }
-  if (next) history.replaceState(null, '', location.origin + next)
-  logInWith(token)
+  history.replaceState(null, '', location.origin + (nextView() ?? location.pathname + location.search))
+  batch(() => {
+    logInWith(token)
+    openView('')
+  })
 }
 
 /** Deletes only a personal login token, because others may be in use elsewhere. Rejects with the reason if that fails. */

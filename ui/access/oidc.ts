@@ -3,15 +3,16 @@ import type { LoginChoice } from '../api.d.ts'
 import { fetchApi, reasonOf } from '../data/client.ts'
 import { request, type ApiRequest } from '../data/request.ts'
 import { root } from '../parts/addresses.ts'
+import { reloadAt } from '../parts/focus.ts'
 import { say } from '../parts/language.tsx'
-import { logInWith, replaceToken, secret } from '../parts/session.ts'
+import { logInWith } from '../parts/session.ts'
 
 /** What follows the login. */
 export interface LoginGoal {
   /** The view to open. */
   readonly next: string
-  /** The secret of an expired login, which the tabs that use it exchange for the new one. */
-  readonly replaces?: string
+  /** It runs in a window of its own, which closes at the end. */
+  readonly isRenewal?: boolean
 }
 
 interface PendingLogin extends LoginGoal {
@@ -73,7 +74,7 @@ export async function beginRenewal(method: LoginChoice): Promise<void> {
   if (!popup) throw new Error(say('windowBlocked'))
   // The provider's page must not be able to replace this one.
   popup.opener = null
-  await beginLogin(method, { next: root, replaces: secret() }, popup)
+  await beginLogin(method, { next: root, isRenewal: true }, popup)
 }
 
 /** @param given the parameters with which the provider has redirected the user */
@@ -82,7 +83,7 @@ export async function finishLogin(pending: PendingLogin | undefined, given: URLS
   if (!pending || pending.state !== given.get('state')) throw new Error(say('loginOfAnother'))
   const reason = [given.get('error'), given.get('error_description')].filter(Boolean).join(': ')
   if (reason !== '') throw new Error(say('providerRefused', { reason }))
-  const { method, state, nonce, replaces, next } = pending
+  const { method, state, nonce, isRenewal, next } = pending
   const body = {
     AuthMethod: method.Name,
     State: state,
@@ -93,10 +94,8 @@ export async function finishLogin(pending: PendingLogin | undefined, given: URLS
   const { SecretID } = await sendWithoutToken(
     request('POST /v1/acl/oidc/callback', { query: { dc: method.Datacenter }, body }),
   )
-  if (replaces) {
-    replaceToken(replaces, SecretID)
-    return close()
-  }
-  history.replaceState(null, '', location.origin + next)
   logInWith(SecretID)
+  if (isRenewal) return close()
+  history.replaceState(null, '', location.origin + next)
+  reloadAt('h1')
 }

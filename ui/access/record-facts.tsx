@@ -3,11 +3,20 @@ import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
 import { accessLink } from '../parts/addresses.ts'
 import { CopyButton } from '../parts/files.tsx'
-import { dateOf, say, verbatim } from '../parts/language.tsx'
+import { dateOf, list, say, verbatim } from '../parts/language.tsx'
 import type { AccessRecord } from './kinds.ts'
 
 export function RecordFacts({ record }: { record: AccessRecord }): ComponentChildren {
-  const { AccessorID, ID = AccessorID, SecretID, AuthMethod, CreateTime, ExpirationTime } = record
+  const {
+    AccessorID,
+    ID = AccessorID,
+    SecretID,
+    AuthMethod,
+    CreateTime,
+    ExpirationTime,
+    Local,
+    Datacenters,
+  } = record
   if (!ID) return undefined
   return (
     <dl class="card record-facts">
@@ -25,6 +34,8 @@ export function RecordFacts({ record }: { record: AccessRecord }): ComponentChil
           <a href={accessLink('auth-methods', AuthMethod)}>{verbatim(AuthMethod)}</a>
         </Fact>
       )}
+      {AccessorID && <Fact name={say('valid')}>{say(Local ? 'inThisDatacenter' : 'inAllDatacenters')}</Fact>}
+      {Datacenters?.[0] && <Fact name={say('onlyInDatacenters')}>{list(Datacenters.map(verbatim))}</Fact>}
       {CreateTime && <Fact name={say('created')}>{dateOf(new Date(CreateTime))}</Fact>}
       {ExpirationTime && <Fact name={say('expires')}>{dateOf(new Date(ExpirationTime))}</Fact>}
     </dl>

@@ -39,6 +39,8 @@ interface Draft {
 
 const drafts = new Drafts<Draft>(() => true)
 
+let lastVisit = 0
+
 const draftOf = (kind: KindName, id: string): DraftHandle<Draft> =>
   drafts.at(`${kind} ${id} ${parameter('method')}`)
 
@@ -56,7 +58,9 @@ export function RecordView({ kind, id }: { kind: KindName; id: string }): Compon
     void actions.run(submit)
   }
   useLayoutEffect(() => {
-    if (!draft.get()?.isCreating) draft.setAside()
+    // A change of the token renders the same visit anew.
+    if (!draft.get()?.isCreating && lastVisit !== visit.peek().id) draft.setAside()
+    lastVisit = visit.peek().id
   }, [])
   useTitle(title)
   return (

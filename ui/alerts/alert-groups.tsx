@@ -31,7 +31,7 @@ const textOf = (group: AlertGroup): string =>
 
 /** Nothing is folded during a search, or without current facts. */
 export function AlertGroups({ alerts, actions }: Props): ComponentChildren {
-  const facts = useFacts(useAllConditions(), useNodeTimelines(), useFeed(200).uncut)
+  const facts = useFacts(useAllConditions(), useNodeTimelines(), useFeed(200))
   const isSearching = searchWords().trim() !== ''
   const groups = useMemo(
     () =>
@@ -44,6 +44,7 @@ export function AlertGroups({ alerts, actions }: Props): ComponentChildren {
   return (
     <Listing
       items={groups}
+      responses={[]}
       textOf={textOf}
       idOf={({ key }) => key}
       row={({ key, head, victims, incident }) => (

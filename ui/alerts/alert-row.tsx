@@ -75,9 +75,10 @@ interface SilenceProps {
 
 /** It stays during a silence, so that the user keeps the place in the list. */
 function SilenceAlertButton({ kind, name, actions }: SilenceProps): ComponentChildren {
-  const label = say(useSilence(kind, name) ? 'changeSilence' : 'silence')
+  const silence = useSilence(kind, name)
+  const label = say(silence ? 'changeSilence' : 'silence')
   return (
-    <button aria-label={`${label} ${name}`} onClick={() => askToSilence(kind, name, actions)}>
+    <button aria-label={`${label} ${name}`} onClick={() => askToSilence(kind, name, actions, silence)}>
       {label}
     </button>
   )

@@ -12,7 +12,7 @@ import { SearchField } from '../parts/filters.tsx'
 import { Heading } from '../parts/heading.tsx'
 import { say, sentence, written } from '../parts/language.tsx'
 import { useTitle } from '../parts/navigation.ts'
-import { Absence, LoginLink } from '../parts/visibility.tsx'
+import { Absence, LoginLink, Omissions } from '../parts/visibility.tsx'
 import { AlertGroups } from './alert-groups.tsx'
 
 const exampleWatch = `watches = [{
@@ -88,7 +88,7 @@ function AlertList({ alerts, actions }: { alerts: Live<OpenAlerts>; actions: Act
     <>
       <AlertGroups alerts={shown} actions={actions} />
       {total > shown.length && <p class="empty">{say('alertsTruncated', { count: shown.length, total })}</p>}
-      {alerts.isFiltered && <p class="empty">{say('alertsFiltered')}</p>}
+      <Omissions responses={[alerts]}>{say('alertsFiltered')}</Omissions>
     </>
   )
 }

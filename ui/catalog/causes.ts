@@ -34,10 +34,7 @@ export function stateOfNode({ state, checks }: ClusterNode, timeline?: Timeline)
   return state === alive || own === 'maintenance' ? own : 'critical'
 }
 
-/** Includes a flapping service while it is down or has no instances. */
-export const takesNoTraffic = ({ kind, state, timeline }: Cause): boolean =>
-  isOutage(state) ||
-  (kind === 'service' && state === 'flapping' && (timeline?.Status === 'critical' || timeline?.Status === ''))
+export const takesNoTraffic = ({ state }: Cause): boolean => isOutage(state)
 
 /** A check that has not run yet explains less than one with output. */
 export const worstChecksFirst = (checks: readonly Check[]): Check[] =>

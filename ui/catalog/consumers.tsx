@@ -9,7 +9,7 @@ import { nodeLink, serviceLink } from '../parts/addresses.ts'
 import { clusterNow } from '../parts/clock.ts'
 import { dateOf, lengthOf, say, sentence, verbatim, written } from '../parts/language.tsx'
 import { hasAccessControl } from '../parts/self.ts'
-import { mayOmit } from '../parts/visibility.tsx'
+import { Omissions, isPartial, mayOmit } from '../parts/visibility.tsx'
 import { Receiver } from '../peers/source.tsx'
 
 const rowsAtOnce = 10
@@ -85,6 +85,7 @@ function Consumers({ live, title, index = 0, service = '' }: ConsumersProps): Co
       ) : (
         <p class="empty">{say(mayOmit(live) ? hidden : 'noConsumers')}</p>
       )}
+      {all.length > 0 && isPartial(live) && <Omissions responses={[live]} />}
       {live.isIncomplete && (
         <p class="empty">
           <small>{say('consumersIncomplete')}</small>

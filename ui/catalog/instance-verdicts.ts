@@ -19,6 +19,8 @@ interface InstanceFacts {
   readonly timelines: readonly Timeline[]
   /** The nodes whose health may be out of date. */
   readonly outdated: ReadonlySet<string>
+  /** The services with sidecars that the user may not see. */
+  readonly withHiddenProxies?: ReadonlySet<string>
   /** By the lower-case name of the caller. */
   readonly failingCalls?: ReadonlyMap<string, readonly FailingCall[]> | undefined
 }
@@ -29,7 +31,7 @@ export const isSidecar = ({ Service }: Instance): boolean => Service.Kind === 'c
 
 export function rateInstances(
   instances: readonly Instance[],
-  { proxies, timelines, outdated, failingCalls }: InstanceFacts,
+  { proxies, timelines, outdated, failingCalls, withHiddenProxies }: InstanceFacts,
 ): RatedInstance[] {
   const byKey = new Map(timelines.map((row) => [keyOf(row.Node, row.ServiceID), row]))
   const sidecars = Map.groupBy(proxies.filter(isSidecar), ({ Node, Service: { Proxy } }) =>
@@ -55,6 +57,7 @@ export function rateInstances(
       sidecars: sidecar && stateOf(sidecar),
       isOutdated: outdated.has(node.Node),
       failingCalls: failingCalls?.get(service.Service.toLowerCase()),
+      hidden: !sidecar && withHiddenProxies?.has(service.Service) ? 'proxies' : undefined,
     })
     const decisive = sidecar && verdict.basis === 'sidecars' ? sidecar : instance
     return { instance, verdict, decisive, timeline: timelineOf(decisive) }

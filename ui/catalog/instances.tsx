@@ -10,6 +10,7 @@ import { CheckList, reason } from '../parts/health.tsx'
 import { say, sentence } from '../parts/language.tsx'
 import { Listing } from '../parts/listing.tsx'
 import { stateWord, toneOf } from '../parts/states.tsx'
+import type { Responses } from '../parts/visibility.tsx'
 import { isMaintenance } from '../parts/vocabulary.ts'
 import { worstChecksFirst } from './causes.ts'
 import type { RatedInstance } from './instance-verdicts.ts'
@@ -55,8 +56,9 @@ interface RowOptions {
 
 export function InstanceList({
   instances,
+  responses,
   ...options
-}: RowOptions & { instances: readonly RatedInstance[] }): ComponentChildren {
+}: RowOptions & { instances: readonly RatedInstance[]; responses: Responses }): ComponentChildren {
   // Rows stay expanded while a search hides them.
   const [open, setOpen] = useState<readonly string[]>([])
   const row = (rated: RatedInstance): ComponentChildren => {
@@ -73,6 +75,8 @@ export function InstanceList({
   return (
     <Listing
       items={instances}
+      responses={responses}
+      hidden={say('someInstancesHidden')}
       nameOf={({ instance }) => keyOf(instance)}
       textOf={textOf}
       statusOf={({ verdict }) => verdict.state}

@@ -4,7 +4,7 @@ import { isFailure, isMaintenance, rankOf, stateOfCounts } from '../parts/vocabu
 import type { Check, Instance, ServiceSummary, Timeline } from '../api.d.ts'
 import type { State } from '../parts/vocabulary.ts'
 import { isOnAny } from './condition-groups.ts'
-import { serviceVerdict, type FailingCall, type ServiceVerdict } from './service-verdict.ts'
+import { serviceVerdict, type FailingCall, type HiddenPart, type ServiceVerdict } from './service-verdict.ts'
 import { statusOfInstance } from './shares.ts'
 
 export type InstanceCounts = Record<'critical' | 'warning' | 'starting' | 'maintenance' | 'passing', number>
@@ -52,7 +52,7 @@ export function listedServices(
   failing: readonly Check[],
   context: Context = {},
 ): readonly Listed[] {
-  const byName = new Map(timelines.map((row) => [row.ServiceName.toLowerCase(), row]))
+  const byName = new Map(timelines.map((row) => [row.ServiceName.toLowerCase(), withOutageFirst(row)]))
   const present = new Set(summaries.map(({ Name }) => Name.toLowerCase()))
   const absent = timelines.filter(
     (row) => isFailure(row.State) && !present.has(row.ServiceName.toLowerCase()),
@@ -62,7 +62,9 @@ export function listedServices(
     (service) => {
       const timeline = byName.get(service.Name.toLowerCase())
       const instances = instancesOf(service, timeline, paused)
-      const counted = stateOfCounts(instances)
+      const seen = stateOfCounts(instances)
+      // The hidden instances may be healthy.
+      const counted = seen === 'down' && service.Hidden === 'instances' ? 'degraded' : seen
       // The timeline of a new service may arrive a moment after the service.
       const state = timeline?.State ?? (timelines.length > 0 && counted === 'down' ? 'starting' : counted)
       return { ...service, state, instances, timeline }
@@ -71,16 +73,24 @@ export function listedServices(
   return withProxies(rated, failing, context)
 }
 
+/** The servers call a service flapping even while it has no healthy instance. */
+function withOutageFirst(timeline: Timeline): Timeline {
+  const { State, Status, OutageSince } = timeline
+  if (State !== 'flapping' || OutageSince === undefined) return timeline
+  return { ...timeline, State: Status === '' ? 'gone' : 'down', StateSince: OutageSince }
+}
+
 interface ServiceRecords {
   readonly name: string
   readonly instances: readonly Instance[]
   readonly sidecars: readonly Instance[]
   readonly timelines: readonly Timeline[]
+  readonly hidden?: HiddenPart | undefined
 }
 
 /** The row that the list has for one service, from the records on its own page. */
 export function listedService(
-  { name, instances, sidecars, timelines }: ServiceRecords,
+  { name, instances, sidecars, timelines, hidden }: ServiceRecords,
   context?: Context,
 ): Listed | undefined {
   const proxies = [...Map.groupBy(sidecars, ({ Service }) => Service.Service)].map(([proxy, some]) => ({
@@ -96,7 +106,8 @@ export function listedService(
     const total = timelines.find(({ ServiceName }) => ServiceName === Name)?.Instances?.Total ?? 0
     return hostOf(Name) !== Name || total <= InstanceCount
   })
-  return listedServices([summaryOf(name, instances), ...own], timelines, failing, context)[0]
+  const summary = { ...summaryOf(name, instances), ...(hidden && { Hidden: hidden }) }
+  return listedServices([summary, ...own], timelines, failing, context)[0]
 }
 
 /** Summarizes the instances of one service, as the servers do for the list. */
@@ -168,6 +179,7 @@ function withProxies(
       sidecars: worstProxy?.state,
       isOutdated: outdated && isOnAny(service, outdated),
       failingCalls: failingCalls?.get(service.Name.toLowerCase()),
+      hidden: service.Hidden,
     })
     const decisive = worstProxy && verdict.basis === 'sidecars' ? worstProxy : service
     return { ...service, state: decisive.state, proxies, decisive, verdict }

@@ -8,11 +8,12 @@ import { isListener } from '../namespaces/port.ts'
 import { HostLink, NodeReach } from '../namespaces/reach.tsx'
 import type { Action, Actions } from '../parts/actions.tsx'
 import { isInDefault, localCommand, otherDatacenter } from '../parts/addresses.ts'
-import { say, sentence, verbatim } from '../parts/language.tsx'
+import { say, sentence } from '../parts/language.tsx'
 import { selfWhenKnown } from '../parts/self.ts'
+import { lastHealthyWarning } from './last-healthy.tsx'
 import { useLatest } from './latest.ts'
 import { OriginFields } from './origin.tsx'
-import { removeOverride, setOverrides, type Target } from './overrides.tsx'
+import { nameOf, removeOverride, setOverrides, type Target } from './overrides.tsx'
 
 interface MaintenanceProps {
   readonly target: Target
@@ -28,27 +29,32 @@ export function MaintenanceButtons({
   actions,
 }: MaintenanceProps): ComponentChildren {
   const isOverride = useLatest(override?.Maintenance !== undefined)
-  const checkId = target.ServiceID ? `_service_maintenance:${target.ServiceID}` : '_node_maintenance'
-  const isOn = checks.some(({ CheckID }) => CheckID === checkId)
+  const isOn = hasMaintenance(target, checks)
   // Only nodes with an agent have this check.
   const gossip = checks.find(({ CheckID }) => CheckID === 'serfHealth')
   const isAbandoned = !gossip || gossip.Status === 'critical'
   const isRefused = isListener.value && !target.ServiceID && gossip !== undefined && isInDefault()
+  const askWarned = (action: Action): Promise<void> =>
+    actions.run(async () => actions.ask({ ...action, warning: await lastHealthyWarning(target) }))
   const toggle = async (): Promise<void> => {
-    if (!isOn) return actions.ask(start(target))
+    if (!isOn) return askWarned(start(target))
     const isHere = await isOwn(target)
-    actions.ask(() => end(target, { isHere, isOverride: isOverride.value }))
+    actions.ask(() => end(target, actions, { isHere, isOverride: isOverride.value }))
   }
   return (
     <>
       <button onClick={() => void toggle()}>{say(isOn ? 'endMaintenance' : 'startMaintenance')}</button>
       {isAbandoned && !isRefused && (
-        <button class="destructive" onClick={() => actions.ask(removal(target, gossip !== undefined))}>
+        <button class="destructive" onClick={() => askWarned(removal(target, gossip !== undefined))}>
           {say(target.ServiceID ? 'deregister' : 'removeNode')}
         </button>
       )}
     </>
   )
+}
+
+function hasMaintenance({ ServiceID: id }: Target, checks: readonly Check[]): boolean {
+  return checks.some(({ CheckID }) => CheckID === (id ? `_service_maintenance:${id}` : '_node_maintenance'))
 }
 
 /** Only the agent that serves the page can be reached from here, and a listener does not let its host be drained. */
@@ -70,10 +76,7 @@ function start(target: Target): Action {
   const { Node, ServiceID } = target
   return {
     title: say('startMaintenance'),
-    about: [
-      sentence('maintenanceStarts', { name: ServiceID || Node }),
-      !ServiceID && <NodeReach node={Node} />,
-    ],
+    about: [sentence('maintenanceStarts', { name: nameOf(target) }), !ServiceID && <NodeReach node={Node} />],
     fields: <OriginFields isFirst />,
     name: say('startMaintenance'),
     coversAllNamespaces: !ServiceID && isInDefault(),
@@ -85,11 +88,15 @@ function start(target: Target): Action {
 }
 
 /** Ends an override first, then the agent's own maintenance. */
-function end(target: Target, { isHere, isOverride }: { isHere: boolean; isOverride: boolean }): Action {
+function end(
+  target: Target,
+  actions: Actions,
+  { isHere, isOverride }: { isHere: boolean; isOverride: boolean },
+): Action {
   const scope = shownScope()
   const { Node: node, ServiceID: id } = target
   const title = say('endMaintenance')
-  const about = sentence('maintenanceEnds', { name: id || node })
+  const about = sentence('maintenanceEnds', { name: nameOf(target) })
   if (!isOverride && !id && !isInDefault())
     return { title, about: [say('maintenanceOfHost'), say('space'), <HostLink node={node} />] }
   if (!isOverride && !isHere)
@@ -113,10 +120,21 @@ function end(target: Target, { isHere, isOverride }: { isHere: boolean; isOverri
     name: title,
     isHarmless: true,
     async run() {
-      if (isOverride) return removeOverride(target, 'Maintenance')
-      await endAtAgent(scope, target)
-      // The list may lack an override that was just set.
-      return removeOverride(target, 'Maintenance', scope).catch(() => {})
+      if (!isOverride) {
+        await endAtAgent(scope, target)
+        // The list may lack an override that was just set.
+        return removeOverride(target, 'Maintenance', scope).catch(() => {})
+      }
+      await removeOverride(target, 'Maintenance', scope)
+      // The override's check has hidden that of the agent.
+      const checks = await sendIn(
+        scope,
+        request('GET /v1/health/node/{node}', { path: { node }, query: { consistent: true } }),
+      )
+      if (!hasMaintenance(target, checks)) return
+      if (isHere && (id || isInDefault())) return endAtAgent(scope, target)
+      const warning = sentence('stillInMaintenance', { name: nameOf(target) })
+      actions.ask({ ...end(target, actions, { isHere, isOverride: false }), warning })
     },
   }
 }
@@ -127,7 +145,7 @@ function removal({ Node, ServiceID }: Target, hasAgent: boolean): Action {
   return {
     title,
     about: [
-      sentence('willBeRemoved', { name: <b>{verbatim(ServiceID || Node)}</b> }),
+      sentence('willBeRemoved', { name: <b>{nameOf({ Node, ServiceID })}</b> }),
       !ServiceID && hasAgent && <NodeReach node={Node} />,
     ],
     name: title,

@@ -6,6 +6,7 @@ import { request } from '../data/request.ts'
 import { isInDefault } from '../parts/addresses.ts'
 import { say } from '../parts/language.tsx'
 import { lazy } from '../parts/lazy.tsx'
+import { isPartial } from '../parts/visibility.tsx'
 import type { ServiceData } from './service-data.ts'
 
 const FailingCalls = lazy(
@@ -41,7 +42,7 @@ export function MeshSections({
     10_000,
   )
   const kind = instances.value?.[0]?.Service.Kind ?? ''
-  const hasProxies = kind !== '' || Boolean(proxies.value?.length) || proxies.isFiltered
+  const hasProxies = kind !== '' || Boolean(proxies.value?.length) || isPartial(proxies)
   const isRouted = entries.value?.some(({ Kind }) => routingKinds.has(Kind)) ?? false
   // The section stays when the last proxy leaves, because it may have the focus or an open dialog.
   const isInMesh = useRef(false)

@@ -3,7 +3,7 @@ import type { ComponentChildren } from 'preact'
 import type { Check, Endpoints, Instance, Timeline } from '../api.d.ts'
 import { useLive } from '../data/live.ts'
 import { request } from '../data/request.ts'
-import { useFailingCalls } from '../graph/failing-calls.ts'
+import { useFailingCalls } from '../graph/graph-data.ts'
 import { OwnHistory } from '../history/own-history.tsx'
 import { LastDay } from '../history/past.tsx'
 import { useTimelines } from '../history/timelines.ts'
@@ -16,7 +16,7 @@ import { Breadcrumbs, Heading } from '../parts/heading.tsx'
 import { CheckList } from '../parts/health.tsx'
 import { say, sentence, verbatim } from '../parts/language.tsx'
 import { useTitle } from '../parts/navigation.ts'
-import { Absence } from '../parts/visibility.tsx'
+import { Absence, mayOmit, type Responses } from '../parts/visibility.tsx'
 import { isInDoubt } from '../parts/vocabulary.ts'
 import { concerning, outdatedNodes } from './condition-groups.ts'
 import { ConditionNotices, useConditions } from './condition-notices.tsx'
@@ -28,6 +28,7 @@ import { failingCallsByService } from './needed-calls.ts'
 import { AbsentOverrides, OverrideList, targetOf, useOverrides } from './overrides.tsx'
 import { RoundTrips } from './round-trips.tsx'
 import { RunButton } from './run-check.tsx'
+import { useHiddenParts } from './service-health.tsx'
 import { SessionList } from './sessions.tsx'
 import { SilenceButton, SilenceCard } from './silences.tsx'
 
@@ -45,7 +46,8 @@ export function NodeDetail({ name }: { name: string }): ComponentChildren {
   const isLoaded = node.isLoaded && checks.isLoaded
   const found = isLoaded ? node.value : undefined
   const own = checks.value?.filter(({ ServiceID }) => ServiceID === '') ?? []
-  const instances = useRatedInstances(name, found ? instancesOf(found, checks.value ?? []) : [], outdated)
+  const seen = { outdated, responses: [node] }
+  const instances = useRatedInstances(name, found ? instancesOf(found, checks.value ?? []) : [], seen)
   const target = targetOf(name)
   const override = overrides.of(target)
   const present = found ? [target, ...Object.values(found.Services).map((each) => targetOf(name, each))] : []
@@ -87,7 +89,7 @@ export function NodeDetail({ name }: { name: string }): ComponentChildren {
               <p class="empty">{say('noServicesOnNode')}</p>
             </Absence>
           ) : (
-            <InstanceList {...{ instances, actions, overrides, outdated, titleOf }} isOnNode />
+            <InstanceList {...{ instances, actions, overrides, titleOf }} {...seen} isOnNode />
           )}
           <SessionList node={name} actions={actions} />
           <RoundTrips node={name} />
@@ -123,11 +125,13 @@ function NodeHeading({
 function useRatedInstances(
   node: string,
   instances: readonly Instance[],
-  outdated: ReadonlySet<string>,
+  { outdated, responses }: { outdated: ReadonlySet<string>; responses: Responses },
 ): RatedInstance[] {
   const timelines = useTimelines({ of: 'instances', node: [node] }, 2_000).all ?? []
   const graph = useFailingCalls().value
+  const { parts } = useHiddenParts(mayOmit(...responses))
   return rateInstances(instances, {
+    withHiddenProxies: new Set([...parts.keys()].filter((name) => parts.get(name) === 'proxies')),
     proxies: instances,
     timelines,
     outdated,

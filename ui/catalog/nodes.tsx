@@ -12,10 +12,11 @@ import { classes } from '../parts/classes.ts'
 import { SearchField } from '../parts/filters.tsx'
 import { Heading } from '../parts/heading.tsx'
 import { reason } from '../parts/health.tsx'
-import { say, verbatim, written } from '../parts/language.tsx'
+import { say, verbatim } from '../parts/language.tsx'
 import { Listing } from '../parts/listing.tsx'
 import { useTitle } from '../parts/navigation.ts'
 import { RowMark, stateWord, toneOf } from '../parts/states.tsx'
+import { Count } from '../parts/visibility.tsx'
 import { isInDoubt, isMaintenance, shownState } from '../parts/vocabulary.ts'
 import { alive, stateOfNode, worstChecksFirst } from './causes.ts'
 import type { ClusterNode } from './cluster-nodes.ts'
@@ -28,7 +29,8 @@ import { SilenceLabel, useSilences } from './silences.tsx'
 export function NodeList(): ComponentChildren {
   useTitle(say('nodes'))
   useSilences()
-  const { nodes, isLoaded } = useNodes()
+  const { nodes, isLoaded, sources } = useNodes()
+  const responses = sources.slice(0, 1)
   const timelines = useTimelines({ of: 'nodes' })
   const services = useServicesByNode()
   const roles = new Map(
@@ -42,7 +44,7 @@ export function NodeList(): ComponentChildren {
       <Heading
         title={
           <>
-            {say('nodes')} <small>{isLoaded && written(nodes.length)}</small>
+            {say('nodes')} {isLoaded && <Count count={nodes.length} responses={responses} />}
           </>
         }
       >
@@ -52,6 +54,7 @@ export function NodeList(): ComponentChildren {
       {isLoaded && (
         <Listing
           items={nodes}
+          responses={responses}
           nameOf={({ name }) => name}
           textOf={textOf}
           statusOf={(node) => shownState(stateOfNode(node, timelines.on(node.name)), outdated.has(node.name))}

@@ -27,20 +27,33 @@ interface OriginFieldsProps {
   readonly isFirst?: boolean
   /** The user must give a reason and an end. */
   readonly isRequired?: boolean
+  /** The silence or override that the dialog replaces. */
+  readonly current?: { readonly Reason: string; readonly ExpiresAt: string } | undefined
 }
 
 /** The fields `reason` and `ttl` of a dialog. */
-export function OriginFields({ isFirst, isRequired }: OriginFieldsProps): ComponentChildren {
-  const [ttl, setTtl] = useState(isRequired ? '1h' : '0s')
+export function OriginFields({ isFirst, isRequired, current }: OriginFieldsProps): ComponentChildren {
+  const [ttl, setTtl] = useState(current ? 'current' : isRequired ? '1h' : '0s')
   return (
     <>
       <label class="field">
         {say('reason')}
-        <input name="reason" maxLength={1_024} required={isRequired} autofocus={isFirst} />
+        <input
+          name="reason"
+          maxLength={1_024}
+          required={isRequired}
+          autofocus={isFirst}
+          defaultValue={current?.Reason ?? ''}
+        />
       </label>
       <label class="field">
         {say('endsAfter')}
         <select name="ttl" value={ttl} onChange={(event) => setTtl(event.currentTarget.value)}>
+          {current && (
+            <option value="current">
+              {say('untilAsNow', { time: dateOf(new Date(current.ExpiresAt)) })}
+            </option>
+          )}
           {!isRequired && <option value="0s">{say('untilRemoved')}</option>}
           {Object.entries(lengthsInMinutes).map(([value, minutes]) => (
             <option key={value} value={value}>

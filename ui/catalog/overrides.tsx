@@ -29,6 +29,10 @@ export const targetOf = (node: string, service?: Service): Target => ({
   ServiceName: service?.Service ?? '',
 })
 
+/** Instances on different nodes often have the same ID. */
+export const nameOf = ({ Node, ServiceID }: Pick<Target, 'Node' | 'ServiceID'>): ComponentChildren =>
+  ServiceID ? sentence('instanceOnNode', { id: ServiceID, node: Node }) : verbatim(Node)
+
 export interface Overrides {
   readonly all: readonly CatalogOverride[]
   readonly of: (target: Target) => CatalogOverride | undefined
@@ -63,7 +67,7 @@ export function OverrideList({
       title: say('removeOverride'),
       about: sentence('overrideEnds', {
         what: partText(override, part),
-        name: override.WithTag ?? (override.ServiceID || override.Node),
+        name: override.WithTag ?? nameOf(override),
       }),
       name: say('removeOverride'),
       run: () => removeOverride(override, part),
@@ -112,9 +116,7 @@ export function AbsentOverrides({
             <p>
               {override.WithTag
                 ? sentence('newInstancesWithTag', { tag: override.WithTag })
-                : override.ServiceID
-                  ? sentence('instanceOnNode', { id: override.ServiceID, node: override.Node })
-                  : verbatim(override.Node)}
+                : nameOf(override)}
             </p>
             <OverrideList override={override} actions={actions} />
           </div>

@@ -2,13 +2,16 @@
 import type { Graph, Instance, Timeline } from '../api.d.ts'
 import { useLive, useOptional, type Live } from '../data/live.ts'
 import { request } from '../data/request.ts'
+import { useGraph } from '../graph/graph-data.ts'
 import { useTimelines } from '../history/timelines.ts'
 import { isInDefault } from '../parts/addresses.ts'
+import { mayOmit } from '../parts/visibility.tsx'
 import { concerning, isOfInstances, outdatedNodes, type ConditionGroup } from './condition-groups.ts'
 import { useConditions } from './condition-notices.tsx'
 import { isSidecar, rateInstances, type RatedInstance } from './instance-verdicts.ts'
 import { listedService, type Listed } from './listed.ts'
 import { failingCallsByService } from './needed-calls.ts'
+import { useHiddenParts } from './service-health.tsx'
 
 export interface ServiceData {
   readonly name: string
@@ -40,10 +43,9 @@ export function useServiceData(name: string): ServiceData {
   const selection = selectionOf(name)
   const instances = useInstances(name)
   const proxies = useOptional(isInDefault() && request('GET /v1/health/connect/{service}', selection), 3_000)
-  const graph = useOptional(
-    request('GET /v1/internal/ui/graph', { query: { service: name, 'caller-failures': true } }),
-    3_000,
-  )
+  const graph = useGraph({ service: name, 'caller-failures': true })
+  const unseen = useHiddenParts(instances.isLoaded && mayOmit(instances, proxies))
+  const hidden = unseen.parts.get(name)
   const found = instances.value ?? []
   const sidecars = proxies.value?.filter(isSidecar) ?? []
   const names = [...new Set(sidecars.map(({ Service }) => Service.Service))].slice(0, proxyNamesMax)
@@ -55,7 +57,7 @@ export function useServiceData(name: string): ServiceData {
   const context = { outdated, failingCalls: graph.value && failingCallsByService(graph.value) }
   // Without its sidecars, a service that is down could look healthy for a moment.
   const hasProxies = !isInDefault() || proxies.isLoaded || proxies.error !== '' || proxies.isUnanswered
-  const isLoaded = instances.isLoaded && hasProxies && own.isLoaded && ofSidecars.isLoaded
+  const isLoaded = instances.isLoaded && hasProxies && own.isLoaded && ofSidecars.isLoaded && unseen.isLoaded
   return {
     name,
     instances,
@@ -67,12 +69,13 @@ export function useServiceData(name: string): ServiceData {
     listed: !isLoaded
       ? undefined
       : listedService(
-          { name, instances: found, sidecars, timelines: [...own.services, ...ofSidecars.services] },
+          { name, instances: found, sidecars, timelines: [...own.services, ...ofSidecars.services], hidden },
           context,
         ),
     rated: rateInstances(found, {
       ...context,
       proxies: sidecars,
+      withHiddenProxies: new Set(hidden === 'proxies' ? [name] : []),
       timelines: [...own.instances, ...ofSidecars.instances],
     }),
   }

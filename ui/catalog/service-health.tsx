@@ -5,7 +5,7 @@ import type { Check, ServiceSummary, Timeline } from '../api.d.ts'
 import { send } from '../data/client.ts'
 import { useLive, useOptional, type Live } from '../data/live.ts'
 import { request } from '../data/request.ts'
-import { useFailingCalls } from '../graph/failing-calls.ts'
+import { useFailingCalls } from '../graph/graph-data.ts'
 import { facts, firstFew } from '../history/names.tsx'
 import { useTimelines } from '../history/timelines.ts'
 import type { Actions } from '../parts/actions.tsx'
@@ -16,7 +16,7 @@ import { useConditions } from './condition-notices.tsx'
 import { healthyOf, listedServices, totalOf, type Listed, type Rated } from './listed.ts'
 import { failingChecks } from './members.ts'
 import { failingCallsByService } from './needed-calls.ts'
-import type { FailingCall, ServiceVerdict } from './service-verdict.ts'
+import type { FailingCall, HiddenPart, ServiceVerdict } from './service-verdict.ts'
 
 const serviceSummaries = request('GET /v1/internal/ui/services', { query: { health: true } })
 
@@ -27,6 +27,19 @@ export interface ServiceHealth {
   readonly isLoaded: boolean
   readonly summaries: Live<ServiceSummary[]>
   readonly sources: readonly Live<unknown>[]
+}
+
+/** Responses about instances do not show that a sidecar exists but is hidden. Only the summaries do. */
+export function useHiddenParts(isNeeded: boolean): {
+  parts: ReadonlyMap<string, HiddenPart>
+  isLoaded: boolean
+} {
+  const { value, status, isUnanswered } = useOptional(isNeeded && serviceSummaries, 10_000)
+  const parts = useMemo(
+    () => new Map(value?.flatMap(({ Name, Hidden }) => (Hidden ? [[Name, Hidden] as const] : []))),
+    [value],
+  )
+  return { parts, isLoaded: !isNeeded || value !== undefined || status !== 'pending' || isUnanswered }
 }
 
 export const useFailingChecks = (isNeeded = true): readonly Check[] | undefined =>
@@ -62,6 +75,8 @@ export function useServiceHealth(
 /** Why a service whose checks pass is not shown as passing. */
 export function caveatOf({ basis }: ServiceVerdict): string | undefined {
   if (basis === 'calls') return say('hasFailingCalls')
+  if (basis === 'hidden-instances') return say('instancesPartlyHidden')
+  if (basis === 'hidden-proxies') return say('proxiesHidden')
   return basis === 'outdated' ? say('lastKnownPassing') : undefined
 }
 
@@ -84,20 +99,22 @@ export function failingCallsText(calls: readonly FailingCall[]): ComponentChildr
 
 /** “2 of 5 healthy”, coloured by the service's state. */
 export function HealthyShare({
-  service: { instances, state },
+  service: { instances, state, Hidden },
   text = 'healthyOf',
 }: {
-  service: Pick<Rated, 'instances' | 'state'>
+  service: Pick<Rated, 'instances' | 'state' | 'Hidden'>
   text?: 'healthyOf' | 'proxiesHealthy'
 }): ComponentChildren {
   const [healthy, count] = [healthyOf(instances), totalOf(instances)]
-  const tone = state === 'flapping' && healthy === 0 ? 'critical' : toneOf(state)
+  const tone = Hidden && state === 'passing' ? 'unknown' : toneOf(state)
   if (count === 0) return <span class={tone}>{say('noInstance')}</span>
   // “2 of 2 healthy” would not explain why it is degraded.
   const onlyWarns = text === 'healthyOf' && healthy === count && instances.warning > 0
   return (
     <span class={tone}>
-      {onlyWarns ? say('warningOf', { warning: instances.warning, count }) : say(text, { healthy, count })}
+      {onlyWarns
+        ? say('warningOf', { warning: instances.warning, count })
+        : say(Hidden === 'instances' ? 'healthyOfVisible' : text, { healthy, count })}
     </span>
   )
 }

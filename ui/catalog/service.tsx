@@ -11,7 +11,7 @@ import { Breadcrumbs, Heading } from '../parts/heading.tsx'
 import { say, sentence, verbatim } from '../parts/language.tsx'
 import { useTitle } from '../parts/navigation.ts'
 import { dashboardOf } from '../parts/self.ts'
-import { Absence } from '../parts/visibility.tsx'
+import { Absence, isPartial } from '../parts/visibility.tsx'
 import { ImportedService } from '../peers/imported-service.tsx'
 import { Receivers } from '../peers/source.tsx'
 import { useSharedNames } from '../peers/summaries.ts'
@@ -56,7 +56,7 @@ function LocalService({ name }: { name: string }): ComponentChildren {
   const present = found.map(({ Node, Service }) => targetOf(Node.Node, Service))
   return (
     <>
-      <ServiceHeading name={name} count={found.length}>
+      <ServiceHeading name={name} count={found.length} isWhole={!isPartial(instances)}>
         {isShort ? <TagList tags={tags} /> : <ShortTagList tags={tags} />}
         <DashboardLink name={name} />
         {(found.length > 0 || loss) && <SilenceButton kind="service" name={name} actions={actions} />}
@@ -79,6 +79,7 @@ function LocalService({ name }: { name: string }): ComponentChildren {
       {found.length > 0 && (
         <InstanceList
           instances={data.rated}
+          responses={[instances]}
           actions={actions}
           overrides={overrides}
           outdated={outdated}
@@ -105,10 +106,12 @@ function LocalService({ name }: { name: string }): ComponentChildren {
 function ServiceHeading({
   name,
   count,
+  isWhole,
   children,
 }: {
   name: string
   count: number
+  isWhole: boolean
   children: ComponentChildren
 }): ComponentChildren {
   return (
@@ -117,7 +120,8 @@ function ServiceHeading({
       <Heading
         title={
           <>
-            {verbatim(name)} <small>{count > 0 && say('countInstances', { count })}</small>
+            {verbatim(name)}{' '}
+            <small>{count > 0 && say(isWhole ? 'countInstances' : 'countVisible', { count })}</small>
           </>
         }
       >
@@ -147,6 +151,13 @@ function HealthCard({
   isOutdated: boolean
 }): ComponentChildren {
   const counts = { healthy: healthyOf(decisive.instances), count: totalOf(decisive.instances) }
+  // Only tokens that see all nodes get the timeline of a service.
+  if (!decisive.timeline && decisive.Hidden)
+    return (
+      <p class="notice warning">
+        {say(decisive.Hidden === 'instances' ? 'instancesPartlyHidden' : 'proxiesHidden')}
+      </p>
+    )
   return (
     <LastDay timeline={decisive.timeline} caveat={caveatOf(verdict)} isOutdated={isOutdated}>
       {!isOutdated && counts.count > 0 && (

@@ -11,11 +11,11 @@ import { classes } from '../parts/classes.ts'
 import { SearchField, searchWords } from '../parts/filters.tsx'
 import { Heading } from '../parts/heading.tsx'
 import { HealthBar, reason } from '../parts/health.tsx'
-import { list, say, sentence, verbatim, written } from '../parts/language.tsx'
+import { list, say, sentence, verbatim } from '../parts/language.tsx'
 import { Listing } from '../parts/listing.tsx'
 import { useTitle } from '../parts/navigation.ts'
 import { toneOf } from '../parts/states.tsx'
-import { mayOmit } from '../parts/visibility.tsx'
+import { Count, mayOmit, type Responses } from '../parts/visibility.tsx'
 import { isFailure, stateOfCounts, worstState } from '../parts/vocabulary.ts'
 import { ImportRow, shownStateOf } from '../peers/import-row.tsx'
 import { withSharedNames, type Imported } from '../peers/imports.ts'
@@ -36,6 +36,7 @@ import {
   useFailingChecks,
   useServiceHealth,
 } from './service-health.tsx'
+import { isUnseen } from './service-verdict.ts'
 import { SilenceLabel, useSilences } from './silences.tsx'
 import { ShortTagList } from './tags.tsx'
 
@@ -52,7 +53,7 @@ export function ServiceList(): ComponentChildren {
       <Heading
         title={
           <>
-            {say('services')} <small>{isLoaded && written(services.length)}</small>
+            {say('services')} {isLoaded && <Count count={services.length} responses={[summaries]} />}
           </>
         }
       >
@@ -60,7 +61,7 @@ export function ServiceList(): ComponentChildren {
         <SearchField label={say('searchServices')} />
       </Heading>
       <ConditionNotices groups={useConditions().filter(freezesHealth)} />
-      {isLoaded && <ServiceRows services={services} />}
+      {isLoaded && <ServiceRows services={services} responses={[summaries]} />}
       {hasOnlyServers && !mayOmit(summaries) && <HowToRegister name="web">{say('noServices')}</HowToRegister>}
     </>
   )
@@ -68,7 +69,9 @@ export function ServiceList(): ComponentChildren {
 
 function ServiceRows({
   services,
+  responses,
 }: {
+  responses: Responses
   services: readonly (Listed | Imported<SharedName>)[]
 }): ComponentChildren {
   const { textOf, isFound } = searchableServices(useInstanceSearch(searchWords()))
@@ -78,6 +81,7 @@ function ServiceRows({
     <Listing
       kind="services"
       items={services}
+      responses={responses}
       textOf={(each) => ('peer' in each ? `${each.Name} ${each.peer.Name}` : textOf(each))}
       isFound={(each) => !('peer' in each) && isFound?.(each) === true}
       nameOf={({ Name }) => Name}
@@ -175,8 +179,8 @@ function InstanceHealth({ service }: { service: Listed }): ComponentChildren {
   const state = verdict.basis === 'sidecars' ? stateOfCounts(instances) : service.state
   return (
     <>
-      <HealthBar counts={instances} />
-      <HealthyShare service={{ instances, state }} />
+      {!isUnseen(verdict) && <HealthBar counts={instances} />}
+      <HealthyShare service={{ ...service, state }} />
     </>
   )
 }

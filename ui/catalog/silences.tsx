@@ -7,6 +7,7 @@ import { request } from '../data/request.ts'
 import { NodeReach } from '../namespaces/reach.tsx'
 import type { Actions } from '../parts/actions.tsx'
 import { isInDefault, nodeLink, peerLink, serviceLink } from '../parts/addresses.ts'
+import { clusterNow } from '../parts/clock.ts'
 import { dateOf, say, sentence, verbatim } from '../parts/language.tsx'
 import { OriginFields, OriginLine } from './origin.tsx'
 
@@ -134,7 +135,9 @@ function SilenceRow({
   )
 }
 
-export function askToSilence(kind: Kind, name: string, actions: Actions): void {
+export function askToSilence(kind: Kind, name: string, actions: Actions, current?: Silence): void {
+  const rest = (): string =>
+    `${Math.max(1, Math.round((Date.parse(current?.ExpiresAt ?? '') - clusterNow()) / 1_000))}s`
   const target = kind === 'node' ? { Node: name } : { Service: name }
   actions.ask({
     title: say('silenceNotifications'),
@@ -142,14 +145,18 @@ export function askToSilence(kind: Kind, name: string, actions: Actions): void {
       kind === 'node'
         ? [sentence('silenceOfNode', { name }), <NodeReach node={name} />]
         : sentence('silenceOfService', { name }),
-    fields: <OriginFields isFirst isRequired />,
+    fields: <OriginFields isFirst isRequired current={current} />,
     name: say('silence'),
     coversAllNamespaces: kind === 'node' && isInDefault(),
     isHarmless: true,
     run: (valueOf) =>
       send(
         request('PUT /v1/health/silence', {
-          body: { ...target, Reason: valueOf('reason'), TTL: valueOf('ttl') },
+          body: {
+            ...target,
+            Reason: valueOf('reason'),
+            TTL: valueOf('ttl') === 'current' ? rest() : valueOf('ttl'),
+          },
         }),
       ),
   })

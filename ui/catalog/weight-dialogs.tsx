@@ -7,7 +7,7 @@ import { facts } from '../history/names.tsx'
 import type { Action } from '../parts/actions.tsx'
 import { say, sentence, verbatim } from '../parts/language.tsx'
 import { OriginFields } from './origin.tsx'
-import { setOverrides } from './overrides.tsx'
+import { nameOf, setOverrides, targetOf } from './overrides.tsx'
 import { RoutingNotice } from './routing-notice.tsx'
 import { ShareRow } from './share-row.tsx'
 import { sharesOf, sumOf, tagOfOnly, weightsFor, withWeight } from './shares.ts'
@@ -71,7 +71,7 @@ export function askForWeight(
     ]
     return weightChange(name, groups, {
       title: say('setWeight'),
-      about: sentence('weightChanges', { name: service.ID }),
+      about: sentence('weightChanges', { name: nameOf(targetOf(node.Node, service)) }),
       fields: <NumberField label={say('weight')} max={65_535} number={weight} />,
     })
   })

@@ -2,7 +2,7 @@
 import { parseWithFlags } from '../parts/exact-flags.ts'
 import { say } from '../parts/language.tsx'
 import { ask } from '../parts/session.ts'
-import { request, type ApiRequest } from './request.ts'
+import type { ApiRequest } from './request.ts'
 import { inScope, type Scope } from './scope.ts'
 
 export interface ApiResponse<T> extends Response {
@@ -51,17 +51,14 @@ export function parseBody<T>({ url }: ApiRequest<T>, body: string): T {
   return body === '' ? (undefined as T) : JSON.parse(body)
 }
 
-/** A change failed because the agent or the leader could not be reached. */
-export class Outage extends Error {}
+/** The agent has answered with an error. */
+export class Rejection extends Error {
+  readonly code: string
 
-const outages = new Set(['raft.no-leader', 'raft.not-leader', 'agent.no-servers', 'agent.stopping'])
-/** Time between two attempts. Long enough to read a message that disappears after the first one. */
-const attemptMs = 3_000
-
-/** Resolves when the agent responds and knows a leader. */
-export async function whenAvailable(): Promise<void> {
-  do await new Promise((resume) => setTimeout(resume, attemptMs))
-  while (!(await send(request('GET /v1/status/leader')).catch(() => '')))
+  constructor(response: Response, body: string) {
+    super(say('changeRejected', { reason: reasonOf(response, body) }))
+    this.code = codeOf(response)
+  }
 }
 
 /** Resolves with the parsed response; rejects with an error message for the user. */
@@ -71,14 +68,13 @@ export async function send<T>(
   scope?: Scope,
 ): Promise<T> {
   const response = await fetchApi(sent, { scope }).catch(() => {
-    throw new Outage(say('noResponseToChange'))
+    throw new Error(say('noResponseToChange'))
   })
   const body = await response.text()
   if (isForeign(response)) throw new Error(say('noResponseToChange'))
   onHeaders?.(response.headers)
   if (response.ok) return parseBody(sent, body)
-  const message = say('changeRejected', { reason: reasonOf(response, body) })
-  throw outages.has(codeOf(response)) ? new Outage(message) : new Error(message)
+  throw new Rejection(response, body)
 }
 
 /** For an action with several requests. The user may switch to another namespace between two of them. */

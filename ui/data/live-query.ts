@@ -37,6 +37,8 @@ export interface Live<T> {
   readonly isUnanswered: boolean
   /** The agent reported that it omitted records that the user may not see. */
   readonly isFiltered: boolean
+  /** The list has as many rows as its `limit` allows, so there may be more. */
+  readonly isCutShort: boolean
   /** The agent reported that it could not query all other agents. */
   readonly isIncomplete: boolean
   readonly headers?: Headers
@@ -51,6 +53,7 @@ export const pending: Live<never> = {
   error: '',
   isUnanswered: false,
   isFiltered: false,
+  isCutShort: false,
   isIncomplete: false,
 }
 
@@ -67,6 +70,7 @@ export interface QueryOptions {
 const shownHeaders = [
   'X-Consul-Results-Filtered-By-ACLs',
   'X-Proconsul-Incomplete',
+  'X-Proconsul-History-From',
   'X-Proconsul-Default-Intention-Policy',
 ]
 
@@ -162,20 +166,33 @@ export class LiveQuery<T> {
     const value = ok ? parseBody(this.#request, body) : undefined
     const outcome: Partial<Live<T>> =
       ok || status === 404
-        ? { status: 'ok', error: '', value, isLoaded: true, isFiltered: isFiltered(response) }
+        ? {
+            status: 'ok',
+            error: '',
+            value,
+            isLoaded: true,
+            isFiltered: isFiltered(response),
+            isCutShort: fillsLimit(this.#request.url, value),
+          }
         : {
             status: codeOf(response).startsWith('access.') ? 'denied' : 'failed',
             error: reasonOf(response, body),
             errorStatus: status,
           }
     this.#last = whole
+    // An open view keeps its data, because a draft may need it. One that has just opened had it from the cache.
+    const isRefusedAtOnce = outcome.status === 'denied' && this.state.value.status === 'pending'
     this.state.value = {
-      ...this.state.value,
+      ...(isRefusedAtOnce ? pending : this.state.value),
       ...outcome,
       headers,
       isIncomplete: headers.get('X-Proconsul-Incomplete') === 'true',
     }
   }
+}
+
+function fillsLimit(url: string, value: unknown): boolean {
+  return Array.isArray(value) && value.length >= Number(/[?&]limit=(\d+)/.exec(url)?.[1] ?? Infinity)
 }
 
 function requireAgent(response: Response): void {

@@ -1,7 +1,7 @@
 /** Hooks for live data. Components that use the same request with the same options share one query. */
-import { effect, signal } from '@preact/signals'
+import { signal } from '@preact/signals'
 import { useLayoutEffect, useMemo } from 'preact/hooks'
-import { secret } from '../parts/session.ts'
+import { onTokenChange } from '../parts/session.ts'
 import { LiveQuery, isForLeader, pending, type Live, type QueryOptions } from './live-query.ts'
 import type { ApiRequest } from './request.ts'
 import { inScope } from './scope.ts'
@@ -26,10 +26,7 @@ const cache = new Map<string, Live<unknown>>()
 const cachedMax = 40
 const shared = new Map<string, SharedQuery>()
 
-// A user with unsaved edits can decline the reload after a logout. Back would then show what the old token
-// has read. The open view keeps its queries, so that the edits stay, but passes them on to no other view.
-effect(() => {
-  if (secret() !== '') return
+onTokenChange(() => {
   cache.clear()
   shared.clear()
 })
@@ -47,8 +44,9 @@ class SharedQuery extends LiveQuery<unknown> {
     this.#key = key
     this.#isRequired = !options.isQuiet && !options.isOptional && !isForLeader(this.url)
     const twin = [...shared.values()].find(({ url }) => url === this.url)
-    const { value, isLoaded, isFiltered } = twin?.state.peek() ?? cache.get(this.url) ?? pending
-    this.state.value = { ...pending, value, isLoaded, isFiltered }
+    const known = twin?.state.peek() ?? cache.get(this.url) ?? pending
+    const { value, isLoaded, isFiltered, isCutShort } = known.status === 'denied' ? pending : known
+    this.state.value = { ...pending, value, isLoaded, isFiltered, isCutShort }
     shared.set(key, this)
   }
 
@@ -70,8 +68,8 @@ class SharedQuery extends LiveQuery<unknown> {
   #stop(): void {
     this.#running?.abort()
     requiredQueries.value = requiredQueries.value.filter((each) => each !== this)
-    const isFromBeforeLogout = shared.get(this.#key) !== this
-    if (isFromBeforeLogout) return
+    const isOfEarlierToken = shared.get(this.#key) !== this
+    if (isOfEarlierToken) return
     shared.delete(this.#key)
     cache.delete(this.url)
     cache.set(this.url, this.state.value)

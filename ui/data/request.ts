@@ -57,7 +57,7 @@ export function request(
   }: { path?: Record<string, string>; query?: object; body?: unknown; rawBody?: Body } = {},
 ): ApiRequest<unknown> {
   const [method = '', pattern = ''] = route.split(' ')
-  const target = pattern.replaceAll(/\{([^}]+)\}/g, (_, name: string) =>
+  const target = pattern.replaceAll(/\{([^{}]+)\}/g, (_, name: string) =>
     (name === 'key' ? encodeKey : encodeURIComponent)(path[name] ?? ''),
   )
   return { method, url: withQuery(target, query), body: rawBody ?? JSON.stringify(body) }

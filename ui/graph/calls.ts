@@ -1,6 +1,7 @@
 /** The graph of calls, and what follows from it: which calls fail, and why. Pure. */
 import type { Edge as ApiEdge, HostsVertex, ServiceVertex, VertexHealth as Health } from '../api.d.ts'
 import {
+  isUnseen,
   serviceVerdict,
   type FailingCall,
   type ServiceFacts,
@@ -21,6 +22,8 @@ export interface Vertex extends Partial<ServiceVertex>, Partial<Omit<HostsVertex
 export interface Edge extends ApiEdge {
   /** Only in the page: the worst of the calls that this line stands for. */
   For?: Edge
+  /** Only in the page: see `past-lookups.ts`. */
+  IsPast?: boolean
 }
 
 interface Graph {
@@ -53,6 +56,13 @@ export const healthyOf = ({ passing, warning }: Health) => passing + warning
 export const totalOf = (health: Health) =>
   healthyOf(health) + health.critical + health.starting + health.maintenance
 
+/** The servers call a service flapping even while it has no healthy instance. */
+function stateOf({ State: state, Instances }: Vertex): Vertex['State'] {
+  if (state !== 'flapping' || !Instances || healthyOf(Instances) > 0) return state
+  if (totalOf(Instances) === 0) return 'gone'
+  return Instances.critical + Instances.starting > 0 ? 'down' : state
+}
+
 /** Sidecars also fail while their instances start or are in maintenance, which does not count. */
 function sidecarState({ Proxies, Instances }: Vertex): State | undefined {
   if (!Proxies || !Instances) return undefined
@@ -70,8 +80,11 @@ export function certaintyOf({ Evidence: evidence }: Edge): 'known' | 'inferred' 
 }
 
 /** Whether the caller depends on it now. */
-export const isUsed = ({ Evidence }: Edge) =>
-  Evidence.some((each) => each !== 'intention' && each !== 'failover')
+export const isUsed = ({ Evidence, IsPast }: Edge) =>
+  !IsPast && Evidence.some((each) => each !== 'intention' && each !== 'failover')
+
+export const isConfigured = ({ Evidence }: Edge) =>
+  Evidence.some((each) => each === 'upstream' || each === 'gateway')
 
 const unavailable = new Set(['down', 'gone', 'absent', 'maintenance'])
 const looks: readonly Look[] = ['critical', 'warning', 'unknown', 'passing']
@@ -112,12 +125,13 @@ export class Calls {
 
   /** The state that the lists show too. Undefined if it is not a visible service of this datacenter. */
   verdictOf(vertex: Vertex): ServiceVerdict | undefined {
-    const { ID, State: state } = vertex
+    const { ID, Hidden: hidden } = vertex
+    const state = stateOf(vertex)
     if (state === undefined || state === 'absent') return undefined
     const { sidecars = sidecarState(vertex), isOutdated } = this.#facts.get(vertex) ?? {}
     const verdict =
       this.#verdicts.get(vertex) ??
-      serviceVerdict({ state, sidecars, isOutdated, failingCalls: this.failingCallsOf(ID) })
+      serviceVerdict({ state, sidecars, isOutdated, hidden, failingCalls: this.failingCallsOf(ID) })
     this.#verdicts.set(vertex, verdict)
     return verdict
   }
@@ -129,8 +143,7 @@ export class Calls {
   isNeeded = (edge: Edge): boolean => {
     if (edge.Optional || certaintyOf(edge) !== 'known') return false
     const { State: state } = this.vertex(edge.To)
-    const isConfigured = edge.Evidence.some((each) => each === 'upstream' || each === 'gateway')
-    return isConfigured || (state !== 'absent' && state !== 'maintenance')
+    return isConfigured(edge) || (state !== 'absent' && state !== 'maintenance')
   }
 
   failingCallsOf(id: string): readonly FailingCall[] {
@@ -147,26 +160,26 @@ export class Calls {
     const { ID, State: state, Members: members } = vertex
     if (members) return this.#lookOfAll(members)
     if (state === 'absent') return this.into(ID).some(isUsed) ? 'critical' : 'unknown'
-    const shown = this.verdictOf(vertex)?.state
+    const verdict = this.verdictOf(vertex)
+    const shown = verdict && !isUnseen(verdict) ? verdict.state : undefined
     if (shown && isFailure(shown)) return isOutage(shown) ? 'critical' : 'warning'
     return shown === 'passing' ? 'passing' : 'unknown'
   }
 
   /** The worst look among these vertices. */
   #lookOfAll(ids: readonly string[]): Look {
-    const found = new Set(ids.map((id) => this.lookOf(this.vertex(id))))
+    const members = ids.map(this.vertex)
+    const found = new Set(members.map((each) => this.lookOf(each)))
+    if (members.some(({ Hidden }) => Hidden)) found.delete('passing')
     return looks.find((look) => look !== 'unknown' && found.has(look)) ?? 'unknown'
   }
 
   /** Whether no instance takes the call. */
   #isDead(edge: Edge) {
     const to = this.vertex(edge.To)
-    const hasNone = to.State === 'flapping' && to.Instances !== undefined && healthyOf(to.Instances) === 0
     return (
       isUsed(edge) &&
-      (unavailable.has(to.State ?? '') ||
-        hasNone ||
-        (edge.Verdict !== undefined && sidecarState(to) === 'down'))
+      (unavailable.has(stateOf(to) ?? '') || (edge.Verdict !== undefined && sidecarState(to) === 'down'))
     )
   }
 

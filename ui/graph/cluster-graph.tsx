@@ -7,8 +7,6 @@ import { useInstanceSearch } from '../catalog/instance-search.ts'
 import type { Listed } from '../catalog/listed.ts'
 import { searchableServices } from '../catalog/proxies.ts'
 import { useServiceHealth } from '../catalog/service-health.tsx'
-import { useLive } from '../data/live.ts'
-import { request } from '../data/request.ts'
 import { explainer } from '../mesh/explain.tsx'
 import { ActionOutlet, useActions } from '../parts/actions.tsx'
 import { parameter } from '../parts/addresses.ts'
@@ -19,6 +17,7 @@ import { useTitle } from '../parts/navigation.ts'
 import { countStates } from '../parts/vocabulary.ts'
 import { Calls, type Edge, type ListFacts, type Vertex } from './calls.ts'
 import { GroupingSelect, ViewChoices, groupingOf, inUrl, setView, vertexIn } from './controls.tsx'
+import { useGraph } from './graph-data.ts'
 import { groupsOf } from './groups.ts'
 import { Gaps, meshCallOf } from './lists.tsx'
 import { LikelyCauses, Panel, VertexList } from './panels.tsx'
@@ -30,7 +29,7 @@ const verticesAtOnceMax = 15
 
 export function ClusterGraph(): ComponentChildren {
   useTitle(say('whoCallsWhom'))
-  const graph = useLive(request('GET /v1/internal/ui/graph'), { intervalMs: 3_000 })
+  const graph = useGraph({}, true)
   const conditions = useConditions()
   const { services } = useServiceHealth(undefined, conditions)
   const calls = useMemo(

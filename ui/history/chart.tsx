@@ -5,6 +5,7 @@ import { dayOf, lengthOf, minuteOf, say, sentence, verbatim, written, zoneOf } f
 import { toneOf } from '../parts/states.tsx'
 import { Axis, placesOf } from './axis.tsx'
 import { stateOfChange, type Event } from './events.ts'
+import type { Feed, Reach } from './feed.ts'
 import type { Period } from './ticks.ts'
 
 const columns = 60
@@ -30,24 +31,20 @@ interface ChartProps {
   /** Newest first. */
   readonly leaders: readonly Election[]
   readonly period: Period
-  readonly completeFrom: number
+  readonly reach: Feed['reach']
 }
 
-export function Chart({ events, leaders, period, completeFrom }: ChartProps): ComponentChildren {
+export function Chart({ events, leaders, period, reach }: ChartProps): ComponentChildren {
   const { health = [], traffic = [], keys = [] } = Object.groupBy(events, ({ kind }) => kind)
   const { from, to } = period
   return (
-    <div
-      class="card chart"
-      aria-hidden="true"
-      style={{ '--unread': Math.max(0, (completeFrom - from) / (to - from)) }}
-    >
+    <div class="card chart" aria-hidden="true">
       <small>{say('health')}</small>
-      <Bars events={health} {...period} />
+      <Bars events={health} {...reach.health} {...period} />
       <small>{say('trafficChanges')}</small>
-      <Bars events={traffic} {...period} />
+      <Bars events={traffic} {...reach.traffic} {...period} />
       <small>{say('keyChanges')}</small>
-      <Bars events={keys} {...period} />
+      <Bars events={keys} {...reach.keys} {...period} />
       <small>{say('leaders')}</small>
       <Terms leaders={leaders} {...period} />
       <Axis {...period} />
@@ -66,12 +63,17 @@ export function Chart({ events, leaders, period, completeFrom }: ChartProps): Co
   )
 }
 
-function Bars({ events, from, to }: Period & { events: readonly Event[] }): ComponentChildren {
+function Bars({
+  events,
+  from,
+  to,
+  loadedFrom,
+}: Period & Reach & { events: readonly Event[] }): ComponentChildren {
   const widthMs = (to - from) / columns
   const byColumn = Map.groupBy(events, ({ at }) => Math.min(columns - 1, Math.floor((at - from) / widthMs)))
   const most = Math.max(...[...byColumn.values()].map(({ length }) => length))
   return (
-    <div class="bars">
+    <div class="bars" style={{ '--unread': Math.max(0, (loadedFrom - from) / (to - from)) }}>
       {events.length > 0 && <small>{written(most)}</small>}
       {placesOf({ from, to }).map(({ at, place }) => (
         <hr key={at} style={{ '--at': place }} />

@@ -1,17 +1,20 @@
-/** The timeline of the whole cluster. The URL stores the period, event kinds and search. */
+/** The timeline of the whole cluster. The URL stores all that decides its rows. */
 import type { ComponentChildren } from 'preact'
-import { useState } from 'preact/hooks'
-import { localCommand, parameter, setParameter } from '../parts/addresses.ts'
+import { useRef } from 'preact/hooks'
+import { parameter, setParameter } from '../parts/addresses.ts'
 import { clusterNow } from '../parts/clock.ts'
-import { SearchField, matching } from '../parts/filters.tsx'
+import { SearchField, matching, searchWords } from '../parts/filters.tsx'
 import { Heading } from '../parts/heading.tsx'
-import { dateOf, lengthOf, say, written } from '../parts/language.tsx'
+import { lengthOf, say, written } from '../parts/language.tsx'
 import { useTitle } from '../parts/navigation.ts'
-import { LoginLink, mayOmit } from '../parts/visibility.tsx'
+import { useSettled } from '../parts/settled.ts'
+import { Omissions } from '../parts/visibility.tsx'
 import { Chart } from './chart.tsx'
 import { EventList } from './event-list.tsx'
-import { textOf, withoutEchoes, type Event } from './events.ts'
-import { useFeed } from './feed.ts'
+import { withoutEchoes, type Event } from './events.ts'
+import { useFeed, type Feed } from './feed.ts'
+import { NotKept, NotLoaded } from './reach.tsx'
+import { searchableText, serverSearchOf } from './search.ts'
 
 const hourMs = 3_600_000
 /** In hours. */
@@ -24,9 +27,11 @@ const kinds = [
   ['leaders', 'leaders', 'elected'],
 ] as const
 
-/** The shortest period with all events, but at most a day. */
-const fittingHours = (oldestAgeMs: number): number =>
-  Math.min(24, ranges.find((hours) => hours * hourMs >= oldestAgeMs) ?? 24)
+/** The shortest period with all events. Only a search goes beyond a day. */
+function fittingHours(oldestAgeMs: number): number {
+  const max = searchWords().trim() === '' ? 24 : 168
+  return Math.min(max, ranges.find((hours) => hours * hourMs >= oldestAgeMs) ?? max)
+}
 
 /** Empty means all. */
 const selectedKinds = (): string[] => parameter('kind').split(',').filter(Boolean)
@@ -43,54 +48,70 @@ export function ClusterTimeline(): ComponentChildren {
   )
 }
 
+/** The last events stay until the servers have answered a new search. */
+function useSearchedFeed(limit: number): { feed: Feed; isCurrent: boolean } {
+  const words = useSettled(searchWords())
+  const wanted = useFeed(limit, { search: serverSearchOf(words) })
+  const last = useRef(wanted)
+  if (wanted.isLoaded) last.current = wanted
+  return { feed: last.current, isCurrent: wanted.isLoaded && words === searchWords() }
+}
+
 function Events(): ComponentChildren {
-  const [limit, setLimit] = useState(limits.first)
-  const { events, completeFrom, leaders, sources, isLoaded, hasHealth } = useFeed(limit)
-  if (!isLoaded) return <p class="empty">{say('loading')}</p>
+  const hasMore = parameter('earlier') !== ''
+  const { feed, isCurrent } = useSearchedFeed(hasMore ? limits.max : limits.first)
+  const { events, leaders, reach, sources } = feed
+  if (!feed.isLoaded) return <p class="empty">{say('loading')}</p>
+  // A search for a sidecar excludes its service, so none of the sidecar's events are dropped as echoes.
+  const matches = matching(events, { textOf: searchableText })
   const to = Math.max(clusterNow(), events[0]?.at ?? 0)
   const hours =
-    ranges.find((each) => String(each) === parameter('range')) ?? fittingHours(to - (events.at(-1)?.at ?? to))
+    ranges.find((each) => String(each) === parameter('range')) ??
+    fittingHours(to - (matches.at(-1)?.at ?? to))
   const period = { from: to - hours * hourMs, to }
-  // A search for a sidecar excludes its service, so none of the sidecar's events are dropped as echoes.
-  const found = withoutEchoes(matching(events, { textOf }).filter(({ at }) => at >= period.from))
+  const found = withoutEchoes(matches.filter(({ at }) => at >= period.from))
   const selected = selectedKinds()
   const shown = found.filter(({ kind }) => selected.length === 0 || selected.includes(kind))
+  const failure = sources.find(({ error }) => error !== '')?.error
+  const edges = { feed, kinds: selected, from: period.from }
   return (
     <>
-      {!hasHealth && (
-        <p class="notice warning">{sources.find(({ error }) => error !== '')?.error ?? say('noHistory')}</p>
-      )}
-      <Filters events={found} hours={hours} />
-      <Chart events={found} leaders={leaders} period={period} completeFrom={completeFrom} />
+      {(failure || !feed.hasHealth) && <p class="notice warning">{failure ?? say('noHistory')}</p>}
+      <Filters
+        events={found}
+        hours={hours}
+        isCut={(kind) => kind !== 'leaders' && reach[kind].loadedFrom > period.from}
+      />
+      <Chart events={found} leaders={leaders} period={period} reach={reach} />
       {shown.length > 0 ? (
         <EventList events={shown} rowsAtOnce={100} canShowMore />
       ) : (
-        <p class="empty">{say('noEvents')}</p>
+        <p class="empty">{say(isCurrent ? 'noEvents' : 'loading')}</p>
       )}
-      {completeFrom > period.from && (
-        <p class="empty">
-          {say('eventsFrom', { time: dateOf(new Date(completeFrom)) })}{' '}
-          {limit < limits.max ? (
-            <button onClick={() => setLimit(limits.max)}>{say('loadEarlier')}</button>
-          ) : (
-            <code>{localCommand('health history')}</code>
-          )}
-        </p>
-      )}
-      {mayOmit(...sources) && (
-        <p class="empty">
-          {say('eventsHidden')}
-          {say('space')}
-          <LoginLink />
-        </p>
-      )}
+      <NotLoaded {...edges}>
+        {hasMore ? (
+          say('searchForEarlier')
+        ) : (
+          <button onClick={() => setParameter('earlier', 'yes')}>{say('loadEarlier')}</button>
+        )}
+      </NotLoaded>
+      <NotKept {...edges} />
+      <Omissions responses={sources}>{say('eventsHidden')}</Omissions>
     </>
   )
 }
 
-function Filters({ events, hours }: { events: readonly Event[]; hours: number }): ComponentChildren {
+interface FiltersProps {
+  readonly events: readonly Event[]
+  readonly hours: number
+  readonly isCut: (kind: Event['kind']) => boolean
+}
+
+function Filters({ events, hours, isCut }: FiltersProps): ComponentChildren {
   const byKind = Object.groupBy(events, ({ kind }) => kind)
   const selected = selectedKinds()
+  const countOf = (kind: Event['kind'], count = byKind[kind]?.length ?? 0): string =>
+    isCut(kind) ? say('atLeastCount', { count }) : written(count)
   const toggle = (kind: string): void => {
     const next = selected.includes(kind) ? selected.filter((each) => each !== kind) : [...selected, kind]
     setParameter('kind', next.join())
@@ -100,7 +121,7 @@ function Filters({ events, hours }: { events: readonly Event[]; hours: number })
       {kinds.map(([kind, text, look]) => (
         <button key={kind} aria-pressed={selected.includes(kind)} onClick={() => toggle(kind)}>
           <i class={look} />
-          {say(text)} <small>{written(byKind[kind]?.length ?? 0)}</small>
+          {say(text)} <small>{countOf(kind)}</small>
         </button>
       ))}
       <select

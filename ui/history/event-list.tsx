@@ -10,9 +10,10 @@ import { withoutColours } from '../parts/health.tsx'
 import { dayOf, say, sentence, timeOf, verbatim, zoneOf } from '../parts/language.tsx'
 import { lookOf } from '../parts/states.tsx'
 import { useSteadyRows } from '../parts/steady-rows.ts'
-import { grouped, stateOfChange, type Event, type HealthEvent } from './events.ts'
+import type { TextId } from '../texts/types.ts'
+import { grouped, stateOfChange, type Event, type HealthEvent, type KeyEvent } from './events.ts'
 import { facts, link, links, tokenOf } from './names.tsx'
-import { actionTexts, trafficLine } from './traffic-lines.tsx'
+import { actionTexts, trafficLine, trafficTextOf } from './traffic-lines.tsx'
 
 /** The maximum number of events shown in an expanded group. A search finds the others. */
 const similarMax = 200
@@ -124,14 +125,39 @@ export function lineOf(event: Event, similar: readonly Event[] = []): Line {
       look: 'elected',
       title: sentence('becameLeader', { name: link(nodeLink(event.node), event.node) }),
     }
-  const { Key, Kind, Author, Index } = event.edit
+  return keyLine(
+    event,
+    similar.filter((each) => each.kind === 'keys'),
+  )
+}
+
+/** The text of its row's title. */
+export function textIdOf(event: Event): TextId {
+  if (event.kind === 'health') return textOfChange(event.change)
+  if (event.kind === 'traffic') return trafficTextOf(event.change)
+  return event.kind === 'keys' ? actionTexts[event.edit.Kind] : 'becameLeader'
+}
+
+const groupTexts = {
+  created: 'keysWereCreated',
+  changed: 'keysWereChanged',
+  deleted: 'keysWereDeleted',
+} as const
+
+function keyLine({ edit: { Key, Kind, Author, Index } }: KeyEvent, similar: readonly KeyEvent[]): Line {
+  const keys = [...new Set([Key, ...similar.map(({ edit }) => edit.Key)])]
+  const author = Author && sentence('byToken', { token: tokenOf(Author) })
+  if (keys.length === 1)
+    return {
+      look: 'edited',
+      title: sentence(actionTexts[Kind], { name: link(keyLink(Key), Key) }),
+      detail: facts([author, <a href={changeLink(Key, Index)}>{say('viewChange')}</a>]),
+    }
+  const amount = similar.at(-1)?.isAtEdge ? say('atLeastCount', { count: keys.length }) : keys.length
   return {
     look: 'edited',
-    title: sentence(actionTexts[Kind], { name: link(keyLink(Key), Key) }),
-    detail: facts([
-      Author && sentence('byToken', { token: tokenOf(Author) }),
-      <a href={changeLink(Key, Index)}>{say('viewChange')}</a>,
-    ]),
+    title: say(groupTexts[Kind], { amount }),
+    detail: facts([author, links(keys, keyLink)]),
   }
 }
 

@@ -9,7 +9,11 @@ interface Moment {
   readonly index: number
 }
 export type HealthEvent = Moment & { kind: 'health'; change: HealthChange; affected: readonly string[] }
-export type KeyEvent = Moment & { kind: 'keys'; edit: KeyEdit }
+export type KeyEvent = Moment & {
+  kind: 'keys'
+  edit: KeyEdit
+  /** Earlier ones were not loaded. */ isAtEdge: boolean
+}
 export type LeaderEvent = Moment & { kind: 'leaders'; node: string }
 export type TrafficEvent = Moment & { kind: 'traffic'; change: TrafficChange }
 export type Event = HealthEvent | TrafficEvent | KeyEvent | LeaderEvent
@@ -36,17 +40,13 @@ const momentOf = ({ Time, Index }: { Time: string; Index: number }, id: string):
 })
 
 /**
- * Newest first. A list with `limit` rows may be truncated, so the other lists are cut off at the same time.
- * @returns `completeFrom` is 0 if nothing is missing
+ * Newest first.
+ * @param lacksKeys there are earlier changes of keys
  */
 export function eventsOf(
   { health = [], traffic = [], keys = [], leaders = [] }: Sources,
-  limit: number,
-): { events: readonly Event[]; uncut: readonly Event[]; completeFrom: number } {
-  const ends = [health, traffic, keys].map((rows) =>
-    rows.length < limit ? 0 : Date.parse(rows.at(-1)?.Time ?? ''),
-  )
-  const completeFrom = Math.max(...ends)
+  lacksKeys = false,
+): Event[] {
   const all: Event[] = [
     ...healthEvents(withoutOverrides(health, traffic)),
     ...traffic.map(trafficEvent),
@@ -54,6 +54,7 @@ export function eventsOf(
       ...momentOf(edit, `${edit.Index} ${edit.Kind} ${edit.Key}`),
       kind: 'keys',
       edit,
+      isAtEdge: lacksKeys && edit === keys.at(-1),
     })),
     ...leaders.map((row): LeaderEvent => ({
       ...momentOf(row, `leader ${row.Index}`),
@@ -61,9 +62,10 @@ export function eventsOf(
       node: row.Node,
     })),
   ]
-  const uncut = all.sort((a, b) => b.at - a.at || b.index - a.index)
-  return { events: uncut.filter(({ at }) => at >= completeFrom), uncut, completeFrom }
+  return all.sort(newestFirst)
 }
+
+export const newestFirst = (a: Event, b: Event): number => b.at - a.at || b.index - a.index
 
 function trafficEvent(change: TrafficChange): TrafficEvent {
   const { Index, Kind, EntryKind, Name, Source, Node, ServiceID, Fields } = change
@@ -185,15 +187,16 @@ export function grouped(events: readonly Event[]): Event[][] {
   })
 }
 
-/** Returns the text that a search matches against. */
+/** The names and values that a search matches against, as on the servers. */
 export function textOf(event: Event): string {
   if (event.kind === 'leaders') return event.node
-  if (event.kind === 'keys') return [event.edit.Key, ...Object.values(event.edit.Author ?? {})].join(' ')
+  if (event.kind === 'keys')
+    return [event.edit.Key, event.edit.Kind, ...Object.values(event.edit.Author ?? {})].join(' ')
   if (event.kind === 'traffic') {
     const { Kind, EntryKind, Name, Source, Node, ServiceID, Fields, From, To, Reason, Author } = event.change
     const author = Object.values(Author ?? {})
     return [Kind, EntryKind, Name, Source, Node, ServiceID, ...Fields, From, To, Reason, ...author].join(' ')
   }
-  const { Node, ServiceID, ServiceName, CheckName, Output } = event.change
-  return [Node, ServiceID, ServiceName, CheckName, Output, ...event.affected].join(' ')
+  const { Node, ServiceID, ServiceName, CheckName, Output, To } = event.change
+  return [Node, ServiceID, ServiceName, CheckName, Output, To, ...event.affected].join(' ')
 }

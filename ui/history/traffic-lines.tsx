@@ -3,6 +3,7 @@ import type { ComponentChildren } from 'preact'
 import type { TrafficChange } from '../api.d.ts'
 import { entryLink, nodeLink, serviceLink, viewLink, withParameters } from '../parts/addresses.ts'
 import { say, sentence, verbatim } from '../parts/language.tsx'
+import type { TextId } from '../texts/types.ts'
 import type { Line } from './event-list.tsx'
 import { facts, link, links, tokenOf } from './names.tsx'
 
@@ -30,6 +31,13 @@ export function trafficLine(change: TrafficChange, similar: readonly TrafficChan
     // The author comes first, because phones truncate the line.
     detail: facts([author, about, Reason && Reason !== To && verbatim(Reason)]),
   }
+}
+
+export function trafficTextOf(change: TrafficChange): TextId {
+  const { Kind, Action, To } = change
+  if (Kind === 'restore') return 'snapshotRestored'
+  if (Kind === 'intention') return verdicts[To as keyof typeof verdicts]
+  return Kind === 'entry' ? actionTexts[Action] : overrideText(change)
 }
 
 const verdicts = {

@@ -1,10 +1,11 @@
 /** Finds the change that may have started an incident. Events are newest first. Pure. */
 import type { KeyEdit } from '../api.d.ts'
 import type { Calls, Edge } from '../graph/calls.ts'
-import type { Event, TrafficEvent } from '../history/events.ts'
-import { isNamedLikeLock, mayBeAutomatic } from '../keys/ownership.ts'
+import { stateOfChange, type Event, type TrafficEvent } from '../history/events.ts'
+import { isNamedLikeLock, mayHaveBeenHeld } from '../keys/ownership.ts'
+import { isFailure } from '../parts/vocabulary.ts'
 
-const lookBackMs = 15 * 60_000
+export const lookBackMs = 15 * 60_000
 /** For a change that names nobody involved. */
 const unrelatedLookBackMs = 2 * 60_000
 
@@ -35,15 +36,28 @@ function namesIn(event: Event): readonly string[] | undefined {
   return Kind === 'registration' || (Kind === 'deregistration' && !Cause) ? [ServiceName] : undefined
 }
 
-/** Without access control no deletion has an author, so only its name shows that a person deleted a key. */
+/** For a deletion with neither an author nor `WasHeld`, only the name shows that a person made it. */
 const configurationName =
   /(?:^|\/)(?:conf|configs?|configuration|settings)\/|\.(?:ya?ml|jsonc?|toml|xml|hcl|ini|properties)$/i
 
-/** Leaves out locks, which change hands because of a failure. */
-const changesUntil = (time: number, events: readonly Event[]): Event[] =>
-  events
-    .filter((event) => event.at <= time && event.at >= time - lookBackMs && namesIn(event))
+/** Times are whole seconds, so within the second of a failure only the index tells a cause from a reaction. */
+function indexOfFailure(name: string, time: number, events: readonly Event[]): number {
+  const isOwnFailure = (event: Event): boolean =>
+    event.kind === 'health' &&
+    (event.change.ServiceName || event.change.Node) === name &&
+    isFailure(stateOfChange(event.change) ?? 'passing')
+  return events.findLast((event) => event.at === time && isOwnFailure(event))?.index ?? Infinity
+}
+
+/** The changes shortly before `name` failed, without those of locks, which change hands because of a failure. */
+function changesUntil(name: string, time: number, events: readonly Event[]): Event[] {
+  const last = indexOfFailure(name, time, events)
+  return events
+    .filter(
+      (event) => event.at <= time && event.at >= time - lookBackMs && event.index <= last && namesIn(event),
+    )
     .filter((event) => event.kind !== 'keys' || !isNamedLikeLock(event.edit.Key))
+}
 
 /** A service that dies loses its sessions and expiring keys just before its checks fail. That is a symptom. */
 function withoutDoubtfulDeletions(changes: readonly Event[]): Event[] {
@@ -51,14 +65,16 @@ function withoutDoubtfulDeletions(changes: readonly Event[]): Event[] {
     changes.flatMap((event) => (event.kind === 'keys' ? event.edit : [])),
     ({ Index }) => Index,
   )
-  const isDoubtful = ({ Key, Index }: KeyEdit): boolean =>
-    mayBeAutomatic(byIndex.get(Index) ?? []) && !configurationName.test(Key)
+  const isDoubtful = (edit: KeyEdit): boolean =>
+    !edit.Author &&
+    mayHaveBeenHeld(edit, byIndex.get(edit.Index) ?? []) &&
+    (edit.WasHeld ?? !configurationName.test(edit.Key))
   return changes.filter((event) => event.kind !== 'keys' || !isDoubtful(event.edit))
 }
 
 /** The last change of a key or of traffic that names a service, shortly before it failed. */
 export const changeNaming = (service: string, since: number, events: readonly Event[]): Event | undefined =>
-  withoutDoubtfulDeletions(changesUntil(since, events)).find(
+  withoutDoubtfulDeletions(changesUntil(service, since, events)).find(
     (event) => event.kind !== 'health' && namesIn(event)?.includes(service),
   )
 
@@ -69,6 +85,8 @@ export interface ChangesBefore {
    * who deletes `db/password` looks the same. Hiding it would leave only an innocent change to undo.
    */
   readonly doubtfulDeletion?: Event | undefined
+  /** The oldest change of a key that the servers keep, if that is after the incident began. */
+  readonly keysFrom?: number | undefined
 }
 
 /** Prefers a change that names the cause, then one that names a victim, and then the last change of a key or of traffic. */
@@ -86,7 +104,7 @@ export function changesBefore(
       edits.find(({ at }) => at >= since - unrelatedLookBackMs)
     )
   }
-  const recent = changesUntil(since, events)
+  const recent = changesUntil(cause, since, events)
   const [best, change] = [bestOf(recent), bestOf(withoutDoubtfulDeletions(recent))]
   return { change, doubtfulDeletion: best === change ? undefined : best }
 }

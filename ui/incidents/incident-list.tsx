@@ -5,7 +5,7 @@ import type { Event } from '../history/events.ts'
 import { facts, link } from '../history/names.tsx'
 import type { Actions } from '../parts/actions.tsx'
 import { serviceLink } from '../parts/addresses.ts'
-import { list, say, sentence, timeOf } from '../parts/language.tsx'
+import { dateOf, list, say, sentence, timeOf } from '../parts/language.tsx'
 import { useFirst } from '../parts/show-more.tsx'
 import { useSteadyRows } from '../parts/steady-rows.ts'
 import type { Incident } from './incidents.ts'
@@ -45,6 +45,9 @@ function JustBefore({ incident: { before } }: { incident: Incident }): Component
     <>
       <ChangeLine change={before.change} />
       <ChangeLine change={before.doubtfulDeletion} doubt={say('mayBeSymptom')} />
+      {before.keysFrom && (
+        <p class="before">{say('keysBeginLater', { time: dateOf(new Date(before.keysFrom)) })}</p>
+      )}
     </>
   )
 }

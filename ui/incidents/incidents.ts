@@ -31,13 +31,15 @@ export interface IncidentFacts {
   readonly calls?: Calls | undefined
   /** Newest first. */
   readonly events?: readonly Event[]
+  /** Whether `events` has the changes before this time. Otherwise an innocent one would be blamed. */
+  readonly coversBefore?: (time: number) => boolean
+  /** If the servers may have evicted changes of keys: the time of the oldest that they keep. */
+  readonly keysFrom?: number
 }
 
 /** Outages come first, and among them those that have spread furthest. Otherwise the failures keep their order. */
-export function incidentsOf(
-  failures: readonly Cause[],
-  { nodes, services, calls, events = [] }: IncidentFacts,
-): Incident[] {
+export function incidentsOf(failures: readonly Cause[], facts: IncidentFacts): Incident[] {
+  const { nodes, services, calls, events = [] } = facts
   const own = failures.map(suspectOf)
   // From the strongest evidence to the weakest.
   const suspects = [
@@ -54,7 +56,7 @@ export function incidentsOf(
   const hurts = ({ subject: { kind }, victims }: Incident): boolean =>
     victims.length > 0 || (kind === 'intention' ? !isAnyServiceDown : kind !== 'upstream')
   return [...Map.groupBy(suspects, rootOf)]
-    .map(([root, tree]) => incidentOf(root, tree, events))
+    .map(([root, tree]) => incidentOf(root, tree, facts))
     .sort(
       (a, b) =>
         Number(b.isOutage) - Number(a.isOutage) || Number(hurts(b)) - Number(hurts(a)) || reach(b) - reach(a),
@@ -70,7 +72,8 @@ export function downIn(incidents: readonly Incident[]): string[] {
   return [...new Set(names)]
 }
 
-function incidentOf(root: Suspect, tree: readonly Suspect[], events: readonly Event[]): Incident {
+function incidentOf(root: Suspect, tree: readonly Suspect[], facts: IncidentFacts): Incident {
+  const { events = [], coversBefore = () => true, keysFrom = 0 } = facts
   const { key, name, subject, since } = root
   const failures = tree.flatMap((each) => failureOf(each) ?? [])
   const victims = failures.filter((each) => each !== failureOf(root))
@@ -99,7 +102,8 @@ function incidentOf(root: Suspect, tree: readonly Suspect[], events: readonly Ev
     // Only the incidents that are shown need it.
     get before() {
       if (subject.kind === 'intention') return { change: subject.change }
-      return since === undefined ? {} : changesBefore(since, name, affected, events)
+      if (since === undefined || !coversBefore(since)) return {}
+      return { ...changesBefore(since, name, affected, events), ...(keysFrom > since && { keysFrom }) }
     },
   }
 }

@@ -37,9 +37,9 @@ export interface Suspect {
   explainedBy?: Suspect
 }
 
-/** A failed service becomes gone when its instances are removed, minutes after its callers began to fail. Its outage is older. */
-const startOf = ({ StateSince, OutageSince = StateSince }: Timeline): number =>
-  Math.min(Date.parse(StateSince), Date.parse(OutageSince))
+/** Servers of 0.11.0 give no start. Then that of the outage is the earliest one known. */
+export const startOf = ({ IncidentSince, StateSince, OutageSince = StateSince }: Timeline): number =>
+  IncidentSince ? Date.parse(IncidentSince) : Math.min(Date.parse(StateSince), Date.parse(OutageSince))
 
 export function suspectOf(failure: Cause): Suspect {
   const { kind, name, state, timeline } = failure

@@ -10,14 +10,13 @@ import { shownScope, type Scope } from '../data/scope.ts'
 import { facts, firstFew, tokenOf } from '../history/names.tsx'
 import { changeLink } from '../parts/addresses.ts'
 import { dateOf, say, sentence } from '../parts/language.tsx'
-import { secret } from '../parts/session.ts'
 import { useFirst } from '../parts/show-more.tsx'
 import { inSlices, useTask } from '../parts/task.ts'
 import { otherPartsOf, type Part } from './change-parts.ts'
 import { EditList, SkippedKeys } from './edit-list.tsx'
 import { folderOf, sharedFolder } from './folder-names.ts'
 import { Unfinished } from './notices.tsx'
-import { isNamedLikeLock, mayBeAutomatic } from './ownership.ts'
+import { isNamedLikeLock, mayHaveBeenHeld } from './ownership.ts'
 import { deletingLabelOf } from './plan-label.ts'
 import { Denied, readFolder, readKeys, readRows, type Place } from './requests.ts'
 import type { Proposal } from './review.ts'
@@ -39,7 +38,7 @@ interface Found {
 
 export function ChangeView({ folder, index, review }: FolderProps & { index: number }): ComponentChildren {
   const scope = shownScope()
-  const { value, error } = useTask((signal) => find({ folder, ...scope }, index, signal), [secret()])
+  const { value, error } = useTask((signal) => find({ folder, ...scope }, index, signal), [])
   if (!value) return <Unfinished error={error} />
   const { change, edits } = value
   return (
@@ -122,7 +121,7 @@ async function find({ folder, ...scope }: Place, index: number, signal: AbortSig
       signal,
     ).catch((error: Error) => (error instanceof Denied ? undefined : Promise.reject(error)))
   const [here, root] = await Promise.all([read(folder, { change: index }), read('', { limit: 1 })])
-  if (!here) throw new Denied(say('changesDenied'))
+  if (!here) throw new Denied(say('changeDenied'))
   let [change] = here.rows ?? []
   if (!change) throw new Error(say('changeNotKept', { index: String(index) }))
   for (let above = folder; above !== '' && reachesOutside(change);) {
@@ -153,8 +152,9 @@ async function undoOf(found: Found, scope: Scope): Promise<Proposal> {
       : (await readFolder({ folder: sharedFolder(made), ...scope })).keys
   const { edits, conflicts } = await inSlices(planRevert([change], stored))
   const isWhole = change.Complete && conflicts.length === 0 && found.otherParts.length === 0
-  const isAutomatic = mayBeAutomatic(change.Keys.map(({ Kind }) => ({ Kind, Author: change.Author })))
-  const owned = edits.filter(({ key, after }) => after && (isAutomatic || isNamedLikeLock(key)))
+  const writes = change.Keys.map((each) => ({ ...each, Author: change.Author }))
+  const held = new Set(writes.filter((each) => mayHaveBeenHeld(each, writes)).map(({ Key }) => Key))
+  const owned = edits.filter(({ key, after }) => after && (held.has(key) || isNamedLikeLock(key)))
   const usualName = isWhole ? say('undo') : say('undoPartly', { count: edits.length })
   return {
     title: edits.length > 0 ? say('undoQuestion', { index: String(change.Index) }) : say('nothingToUndo'),

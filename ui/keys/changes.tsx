@@ -27,7 +27,7 @@ export function ChangesTab(props: FolderProps): ComponentChildren {
 
 function ChangeList({ folder }: { folder: string }): ComponentChildren {
   const [limit, setLimit] = useState(20)
-  const { value, status, error } = useLive(
+  const { value, status, error, isCutShort } = useLive(
     request('GET /v1/kv-changes/{key}', { path: { key: folder }, query: { limit } }),
     { isQuiet: true, isPolled: true, intervalMs: 3_000 },
   )
@@ -38,7 +38,7 @@ function ChangeList({ folder }: { folder: string }): ComponentChildren {
   if (status === 'failed') return <Unfinished error={new Error(say('keysNotRead', { reason: error }))} />
   if (changes.length === 0)
     return <p class="empty">{say(value?.length === 0 ? 'noChangesKept' : 'loading')}</p>
-  const isCut = !value || value.length === limit
+  const isCut = !value || isCutShort
   return (
     <>
       <div class="listing">

@@ -4,7 +4,9 @@ import { useMemo } from 'preact/hooks'
 import type { Format } from './formats.ts'
 
 /** In characters; longer texts have no colours. */
-const colouredMax = 200_000
+export const colouredMax = 100_000
+/** Some patterns take quadratic time, so longer lines have none either. */
+const colouredLineMax = 1_000
 
 const string = String.raw`"(?:[^"\\]|\\.)*"?`
 const literal = String.raw`\b(?:true|false|null|-?\d[\d.]*(?:[eE][+-]?\d+)?)\b`
@@ -18,7 +20,10 @@ const patterns: Readonly<Record<Format, RegExp>> = {
     `((?<=^|\\s)#.*)|((?<=^[\\s-]*)[^\\s#"'{[-][^:#]*(?=:(?:\\s|$))|(?<=^[\\s-]*)${string}(?=:))|(${string}|'[^']*'?)|(${literal})`,
     'g',
   ),
-  hcl: new RegExp(`(#.*|//.*|/\\*.*)|([\\w-]+(?=\\s*(?:=(?!=)|["{])))|(${string})|(${literal})`, 'g'),
+  hcl: new RegExp(
+    `(#.*|//.*|/\\*.*)|((?<![\\w-])[\\w-]+(?=\\s*(?:=(?!=)|["{])))|(${string})|(${literal})`,
+    'g',
+  ),
 }
 const kinds = ['comment', 'name', 'string', 'literal']
 
@@ -37,7 +42,7 @@ export function CodeLines({ text, format }: { text: string; format: Format | und
 function highlighted(line: string, pattern: RegExp): ComponentChildren {
   const parts = []
   let from = 0
-  for (const match of line.matchAll(pattern)) {
+  for (const match of line.length > colouredLineMax ? [] : line.matchAll(pattern)) {
     const kind = kinds[match.slice(1).findIndex((group) => group !== undefined)]
     parts.push(line.slice(from, match.index), <i class={`code-${kind}`}>{match[0]}</i>)
     from = match.index + match[0].length

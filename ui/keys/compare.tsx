@@ -22,7 +22,6 @@ import {
 } from '../parts/addresses.ts'
 import { say, sentence } from '../parts/language.tsx'
 import { namespaceOfView } from '../parts/navigation.ts'
-import { secret } from '../parts/session.ts'
 import { inSlices, useTask } from '../parts/task.ts'
 import { comparisonOf, type Comparison } from './comparison.ts'
 import { EditList, SkippedKeys } from './edit-list.tsx'
@@ -170,7 +169,7 @@ async function compare({ source, target }: Pair, signal?: AbortSignal): Promise<
 }
 
 function Result({ pair, round, review }: { pair: Pair; round: number; review: Review }): ComponentChildren {
-  const { value, error } = useTask((signal) => compare(pair, signal), [round, review.writes.value, secret()])
+  const { value, error } = useTask((signal) => compare(pair, signal), [round, review.writes.value])
   // Outlives a write and a refresh, so that a key that the user has left out is not selected again.
   const [choices, setChoices] = useState<ReadonlyMap<string, boolean>>(new Map())
   const namespaces = useNamespaces()

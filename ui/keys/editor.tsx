@@ -4,7 +4,8 @@ import { useEffect, useState } from 'preact/hooks'
 import { classes } from '../parts/classes.ts'
 import { say, sentence } from '../parts/language.tsx'
 import { useMounted } from '../parts/mount.ts'
-import { CodeLines } from './code.tsx'
+import { useSettled } from '../parts/settled.ts'
+import { CodeLines, colouredMax } from './code.tsx'
 import { DifferenceView } from './difference-view.tsx'
 import { faultIn, formats, type Fault, type Format } from './formats.ts'
 
@@ -28,12 +29,15 @@ export function CodeField({
   onChange,
 }: CodeFieldProps): ComponentChildren {
   const focus = useMounted<HTMLTextAreaElement>((field) => isFocused && field.focus({ preventScroll: true }))
+  const isLong = text.length > colouredMax
   return (
-    <div class={classes('code-field', format && 'numbered')}>
-      <div class="code" aria-hidden="true" translate={false}>
-        <CodeLines text={text} format={format} />
-        {'\n'}
-      </div>
+    <div class={classes('code-field', isLong ? 'long' : format && 'numbered')}>
+      {!isLong && (
+        <div class="code" aria-hidden="true" translate={false}>
+          <CodeLines text={text} format={format} />
+          {'\n'}
+        </div>
+      )}
       <textarea
         ref={focus}
         name="value"
@@ -82,6 +86,8 @@ export function FormatSelect({ format, onChoose }: FormatChoice): ComponentChild
 
 /** Time without typing before a text is checked. */
 const checkDelayMs = 150
+/** The check and the diff of a long text would hold up the next keystroke. */
+const longDelayMs = 1_000
 
 /** The last known fault; the result for a new text follows later. */
 export function useSyntaxFault(format: Format | undefined, text: string): Fault | undefined {
@@ -89,11 +95,14 @@ export function useSyntaxFault(format: Format | undefined, text: string): Fault 
   useEffect(() => {
     if (!format) return undefined
     let isCurrent = true
-    const timer = setTimeout(async () => {
-      // The parser cannot be loaded while the agent is down.
-      const fault = await faultIn(format, text).catch(() => undefined)
-      if (isCurrent) setResult({ format, fault })
-    }, checkDelayMs)
+    const timer = setTimeout(
+      async () => {
+        // The parser cannot be loaded while the agent is down.
+        const fault = await faultIn(format, text).catch(() => undefined)
+        if (isCurrent) setResult({ format, fault })
+      },
+      text.length > colouredMax ? longDelayMs : checkDelayMs,
+    )
     return () => {
       isCurrent = false
       clearTimeout(timer)
@@ -111,7 +120,9 @@ export function FaultNotice({ format, fault }: { format: Format; fault: Fault })
   )
 }
 
-export function Changes({ before, after }: { before: string; after: string }): ComponentChildren {
+export function Changes({ before, after: typed }: { before: string; after: string }): ComponentChildren {
+  const settled = useSettled(typed, longDelayMs)
+  const after = typed.length > colouredMax ? settled : typed
   if (before === after) return undefined
   return (
     <section class="changes">

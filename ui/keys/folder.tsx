@@ -5,22 +5,23 @@ import type { FolderEntry } from '../api.d.ts'
 import { useLive, useOptional } from '../data/live.ts'
 import { request } from '../data/request.ts'
 import { ActionOutlet, useActions, type Actions } from '../parts/actions.tsx'
-import { keyLink, kvCommand } from '../parts/addresses.ts'
+import { changeLink, keyLink, kvCommand } from '../parts/addresses.ts'
 import { clusterNow } from '../parts/clock.ts'
 import { SearchField, searchWords } from '../parts/filters.tsx'
 import { Heading } from '../parts/heading.tsx'
-import { lengthOf, say, sentence, verbatim } from '../parts/language.tsx'
+import { dateOf, lengthOf, say, sentence, verbatim } from '../parts/language.tsx'
 import { lazy } from '../parts/lazy.tsx'
 import { Listing } from '../parts/listing.tsx'
 import { useMounted } from '../parts/mount.ts'
 import { navigate, useTitle } from '../parts/navigation.ts'
 import { Absence } from '../parts/visibility.tsx'
+import { askToDeleteFolder } from './deletion.tsx'
 import { hasDraft } from './drafts.ts'
 import { askToImport } from './import.tsx'
 import { ParentFolders } from './parents.tsx'
 import { ReviewOutlet, useReview } from './plan-dialog.tsx'
 import { FolderTabs, openTab, type FolderProps } from './tabs.tsx'
-import { askToDeleteFolder, exportFolder } from './transfer.tsx'
+import { exportFolder } from './transfer.tsx'
 
 const contents = {
   keys: FolderContents,
@@ -98,6 +99,7 @@ function FolderContents({ folder }: FolderProps): ComponentChildren {
   return (
     <Listing
       items={searched.value ?? entries}
+      responses={[keys, searched]}
       textOf={(key) => key.slice(folder.length)}
       row={(key) => <EntryRow key={key} name={key} folder={folder} facts={factsByKey.get(key)} />}
     />
@@ -105,8 +107,18 @@ function FolderContents({ folder }: FolderProps): ComponentChildren {
 }
 
 function EmptyFolder({ folder, isMarked }: { folder: string; isMarked: boolean }): ComponentChildren {
+  const [last] =
+    useOptional(request('GET /v1/kv-changes/{key}', { path: { key: folder }, query: { limit: 1 } }), 5_000)
+      .value ?? []
   return (
     <div class="empty">
+      {last?.Keys.some(({ Kind }) => Kind === 'deleted') && (
+        <p class="notice warning of-keys">
+          {say('folderWasEmptied', { time: dateOf(new Date(last.Time)) })}
+          {say('space')}
+          <a href={changeLink(folder, last.Index)}>{say('viewOrUndo')}</a>
+        </p>
+      )}
       <p>{say(isMarked ? 'markedFolder' : folder === '' ? 'noKeys' : 'emptyFolder')}</p>
       <pre translate={false}>
         {isMarked ? kvCommand('delete', folder) : kvCommand('put', `${folder}greeting`, 'hello')}

@@ -108,15 +108,50 @@ function tidyJson(text: string): string {
 
 const closing: Readonly<Record<string, string>> = { '{': '}', '[': ']', '(': ')' }
 const isClosing = (token: string): boolean => /^[}\])]$/.test(token)
-const hclTokens =
-  /#.*|\/\/.*|\/\*[^]*?\*\/|<<-?([\p{L}\d_-]+)\n(?:[^]*?\n)??[ \t]*\1(?=[ \t]*(?:\n|$))|<<|"(?:[^"\\\n]|\\.)*"|["{}[\]()]|\n/gu
+/** Comments, strings, heredocs, brackets and line ends. Of one that is never closed, only the start, and nothing after it. */
+function* hclTokensIn(text: string): Generator<string> {
+  const next = /#.*|\/\/.*|\/\*|<<(?:-?([\p{L}\d_][\p{L}\d_-]*)\n)?|["{}[\]()\n]/gu
+  for (let found = next.exec(text); found; found = next.exec(text)) {
+    const { 0: start, 1: marker, index } = found
+    const from = next.lastIndex
+    const end = marker
+      ? heredocEnd(text, from, marker)
+      : start === '"'
+        ? stringEnd(text, from)
+        : start === '/*'
+          ? commentEnd(text, from)
+          : from
+    if (end === undefined) return yield start.startsWith('<<') ? '<<' : start
+    yield text.slice(index, (next.lastIndex = end))
+  }
+}
+
+function commentEnd(text: string, from: number): number | undefined {
+  const at = text.indexOf('*/', from)
+  return at < 0 ? undefined : at + 2
+}
+
+function stringEnd(text: string, from: number): number | undefined {
+  for (let at = from; at < text.length && text[at] !== '\n'; at += text[at] === '\\' ? 2 : 1)
+    if (text[at] === '"') return at + 1
+  return undefined
+}
+
+function heredocEnd(text: string, from: number, marker: string): number | undefined {
+  for (let at = from; at < text.length;) {
+    const end = text.indexOf('\n', at) < 0 ? text.length : text.indexOf('\n', at)
+    if (text.slice(at, end).trim() === marker) return end
+    at = end + 1
+  }
+  return undefined
+}
 
 /** Checks only the structure, because applications accept different dialects. */
 function faultInHcl(text: string): Fault | undefined {
   const open: { open: string; line: number }[] = []
   let line = 1
-  for (const [token] of text.matchAll(hclTokens)) {
-    if (token === '"' || token === '<<') return unmatched(line, token)
+  for (const token of hclTokensIn(text)) {
+    if (token === '"' || token === '<<' || token === '/*') return unmatched(line, token)
     if (token in closing) open.push({ open: token, line })
     else if (isClosing(token) && closing[open.pop()?.open ?? ''] !== token) return unmatched(line, token)
     line += token.split('\n').length - 1
@@ -134,7 +169,7 @@ function tidyHcl(text: string): string {
   /** Lines that begin within a token, such as a heredoc. */
   const fixed: Set<number> = new Set()
   let line = 0
-  for (const [token] of text.matchAll(hclTokens)) {
+  for (const token of hclTokensIn(text)) {
     const lineEnds = token.split('\n').length - 1
     if (token !== '\n') for (let next = 1; next <= lineEnds; next++) fixed.add(line + next)
     if (token in closing) deeper[line] = (deeper[line] ?? 0) + 1

@@ -3,25 +3,24 @@ import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
 import type { KeyVersion } from '../api.d.ts'
 import { send } from '../data/client.ts'
-import { useLive } from '../data/live.ts'
+import { useOptional, type Live } from '../data/live.ts'
 import { request } from '../data/request.ts'
 import { tokenOf } from '../history/names.tsx'
 import type { Action, Actions } from '../parts/actions.tsx'
 import type { WithExactFlags } from '../parts/exact-flags.ts'
 import { dateOf, say, sentence } from '../parts/language.tsx'
+import { keyErasure } from './deletion.tsx'
 import { DifferenceView } from './difference-view.tsx'
 import { isNamedLikeLock } from './ownership.ts'
 import { bytesOf, contentsOf, type KeyRecord } from './value.tsx'
 
 type Version = WithExactFlags<KeyVersion>
 
+const useHistory = (key: string): Live<Version[]> =>
+  useOptional(request('GET /v1/kv/{key}', { path: { key }, query: { history: true } }))
+
 /** Newest first, beginning with the current value or the deletion of the key. Empty without `key:write`. */
-export function useVersions(key: string): readonly Version[] {
-  const { value = [] } = useLive(request('GET /v1/kv/{key}', { path: { key }, query: { history: true } }), {
-    isQuiet: true,
-  })
-  return value
-}
+export const useVersions = (key: string): readonly Version[] => useHistory(key).value ?? []
 
 interface HistoryProps {
   readonly name: string
@@ -30,12 +29,26 @@ interface HistoryProps {
 }
 
 export function History({ name, current, actions }: HistoryProps): ComponentChildren {
-  const versions = useVersions(name)
+  const { value: versions = [], status } = useHistory(name)
+  if (status === 'denied')
+    return (
+      <section>
+        <h2>{say('versions')}</h2>
+        <p class="empty">{say('versionsNeedWrite')}</p>
+      </section>
+    )
   if (versions.length < 2 && !versions[0]?.Time) return undefined
-  const mayBeOwned = isNamedLikeLock(name) || (!current && !versions[0]?.Author)
+  const mayBeOwned = isNamedLikeLock(name) || (!current && (versions[0]?.WasHeld ?? !versions[0]?.Author))
   return (
     <section class="history">
-      <h2>{say('versions')}</h2>
+      <header class="heading minor">
+        <h2>{say('versions')}</h2>
+        {!current && (
+          <button class="destructive" onClick={() => actions.ask(keyErasure(name))}>
+            {say('purge')}
+          </button>
+        )}
+      </header>
       <ol>
         {versions.map((version, place) => (
           // Keyed, so that a click restores the version that the user saw, even if a newer one is added above.

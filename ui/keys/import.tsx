@@ -1,5 +1,7 @@
 /** Imports a file of `proconsul kv export` into the open folder, after showing what that changes. */
 import type { ComponentChildren } from 'preact'
+import { send } from '../data/client.ts'
+import { request } from '../data/request.ts'
 import { firstFew } from '../history/names.tsx'
 import { shownNamespace } from '../parts/addresses.ts'
 import { say, sentence, verbatim } from '../parts/language.tsx'
@@ -34,6 +36,7 @@ async function importOf(
   const likely = likelySource(entries, folder)
   const source = chosen ?? likely
   const found = await recordsIn(folder + sharedFolder(entries).slice(source.length))
+  const isProduction = await isProductionHere()
   const stored = await inSlices(decoded(found.rows))
   const { edits, unchanged } = await inSlices(planImport(entries, stored, source, folder))
   const written = new Set(edits.map(({ key }) => key))
@@ -47,8 +50,12 @@ async function importOf(
     name: invalid.length > 0 ? say('importAnyway') : name,
     edits,
     isTargetPartial: mayOmit(found),
+    showsValues: isProduction,
     about: (
       <>
+        {isProduction && edits.length > 0 && (
+          <p class="notice warning of-keys">{sentence('importIntoProduction', { name: shownNamespace() })}</p>
+        )}
         {likely !== folder && (
           <SourceSelect entries={entries} source={source} folder={folder} onChoose={choose} />
         )}
@@ -60,6 +67,14 @@ async function importOf(
       </>
     ),
   }
+}
+
+async function isProductionHere(): Promise<boolean> {
+  const read = request('GET /v1/namespace/{name}', {
+    path: { name: shownNamespace() },
+    query: { stale: true },
+  })
+  return (await send(read).catch(() => undefined))?.Production ?? false
 }
 
 /** Quotes nothing of the values, which stay folded because many are secrets. */

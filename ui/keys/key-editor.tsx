@@ -3,9 +3,9 @@ import type { ComponentChildren } from 'preact'
 import { send } from '../data/client.ts'
 import { request } from '../data/request.ts'
 import { withNamespace } from '../namespaces/label.tsx'
-import type { Actions } from '../parts/actions.tsx'
+import type { Action, Actions } from '../parts/actions.tsx'
 import { ResumedDraft } from '../parts/draft-notices.tsx'
-import { say } from '../parts/language.tsx'
+import { say, sentence } from '../parts/language.tsx'
 import { navigate } from '../parts/navigation.ts'
 import { draftSlot, isUnsaved, type Draft, type DraftSlot } from './drafts.ts'
 import {
@@ -16,7 +16,7 @@ import {
   useSyntaxFault,
   type FormatChoice,
 } from './editor.tsx'
-import { canTidy, tidied, type Format } from './formats.ts'
+import { canTidy, faultIn, tidied, type Format } from './formats.ts'
 import { parentLink } from './parents.tsx'
 import { contentsOf, editableText, type KeyRecord } from './value.tsx'
 
@@ -34,28 +34,31 @@ interface KeyEditorProps {
 export function KeyEditor(props: KeyEditorProps): ComponentChildren {
   const { name, record, draft = blank, choice, actions, isFocused } = props
   const { format } = choice
-  const slot = draftSlot(name)
   const fault = useSyntaxFault(format, draft.text)
   const index = record?.ModifyIndex ?? 0
   const hasConflict = draft.state === 'open' && draft.base !== index
-  const submit = (): void => void actions.run(() => save(name, record))
+  const submit = (isWarned: boolean): void =>
+    void actions.run(() =>
+      isWarned || !format ? save(draftSlot(name), name, record) : saveIfValid(props, format),
+    )
   const edit = (next: Draft | undefined): void => {
-    slot.set(next)
+    draftSlot(name).set(next)
     actions.clear()
   }
-  const cancel = (): void => {
+  const discard = async (): Promise<void> => {
     edit(undefined)
     if (!record) navigate(parentLink(name))
   }
+  const cancel = (): void => (isUnsaved(draft) ? actions.ask(discarding(name, discard)) : void discard())
   return (
     <form
       class="editor"
       onSubmit={(event) => {
         event.preventDefault()
-        submit()
+        submit(fault !== undefined)
       }}
       onKeyDown={({ key, ctrlKey, metaKey }) => {
-        if (key === 'Enter' && (ctrlKey || metaKey)) submit()
+        if (key === 'Enter' && (ctrlKey || metaKey)) submit(false)
         if (key === 'Escape' && !isUnsaved(draft)) cancel()
       }}
     >
@@ -69,32 +72,69 @@ export function KeyEditor(props: KeyEditorProps): ComponentChildren {
         isFocused={isFocused}
         onChange={(text) => edit({ ...draft, text })}
       />
-      {format && fault && <FaultNotice format={format} fault={fault} />}
-      <span class="actions">
-        {/* Disabled buttons would lose the focus. */}
-        <button class="main" aria-disabled={hasConflict || undefined}>
-          {saveLabel(draft, fault !== undefined)}
-        </button>
-        <button type="button" onClick={cancel}>
-          {say('cancel')}
-        </button>
-        {format && canTidy(format) && !fault && (
-          <button type="button" onClick={() => actions.run(() => tidy(slot, format))}>
-            {say('tidy')}
+      <div class="closing">
+        {format && fault && <FaultNotice format={format} fault={fault} />}
+        <span class="actions">
+          {/* Disabled buttons would lose the focus. */}
+          <button class="main" aria-disabled={hasConflict || undefined}>
+            {saveLabel(draft, fault !== undefined)}
           </button>
+          <button type="button" onClick={cancel}>
+            {say('cancel')}
+          </button>
+          {format && !fault && <TidyButton name={name} format={format} actions={actions} />}
+          <FormatSelect {...choice} />
+        </span>
+        {hasConflict && (
+          <ConflictNotice
+            record={record}
+            onKeep={() => edit({ ...draft, base: index, begunWith: (record && editableText(record)) ?? '' })}
+            onDiscard={() => edit(undefined)}
+          />
         )}
-        <FormatSelect {...choice} />
-      </span>
-      {hasConflict && (
-        <ConflictNotice
-          record={record}
-          onKeep={() => edit({ ...draft, base: index, begunWith: (record && editableText(record)) ?? '' })}
-          onDiscard={() => edit(undefined)}
-        />
-      )}
+      </div>
       {draft.base > 0 && <Changes before={draft.begunWith} after={draft.text} />}
     </form>
   )
+}
+
+function TidyButton({
+  name,
+  format,
+  actions,
+}: {
+  name: string
+  format: Format
+  actions: Actions
+}): ComponentChildren {
+  return (
+    canTidy(format) && (
+      <button type="button" onClick={() => actions.run(() => tidy(draftSlot(name), format))}>
+        {say('tidy')}
+      </button>
+    )
+  )
+}
+
+const discarding = (key: string, run: () => Promise<void>): Action => ({
+  title: say('discardQuestion'),
+  about: sentence('draftWillBeLost', { key }),
+  name: say('dropDraft'),
+  coversAllNamespaces: true,
+  run,
+})
+
+/** The notice of a fault follows the typing with a delay, and a shortcut does not read “Save anyway”. */
+async function saveIfValid({ name, record, actions }: KeyEditorProps, format: Format): Promise<void> {
+  const slot = draftSlot(name)
+  const fault = await faultIn(format, slot.get()?.text ?? '').catch(() => undefined)
+  if (!fault) return save(slot, name, record)
+  actions.ask({
+    title: say('saveInvalidQuestion'),
+    about: <FaultNotice format={format} fault={fault} />,
+    name: say('saveAnyway'),
+    run: () => save(slot, name, record),
+  })
 }
 
 function saveLabel({ base, state }: Draft, isFaulty: boolean): string {
@@ -140,8 +180,7 @@ async function tidy(slot: DraftSlot, format: Format): Promise<void> {
 }
 
 /** Sends only once, even if the keys are pressed again before the next render. */
-async function save(key: string, record: KeyRecord | undefined): Promise<void> {
-  const slot = draftSlot(key)
+async function save(slot: DraftSlot, key: string, record: KeyRecord | undefined): Promise<void> {
   const draft = slot.get() ?? blank
   if (draft.state !== 'open' || draft.base !== (record?.ModifyIndex ?? 0)) return
   const before = record && contentsOf(record)

@@ -2,24 +2,24 @@
 import type { ComponentChildren } from 'preact'
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { KeyConsumers } from '../catalog/consumers.tsx'
-import { send } from '../data/client.ts'
 import { useLive, useOptional } from '../data/live.ts'
 import { request } from '../data/request.ts'
-import { ActionOutlet, useActions, type Action, type Actions } from '../parts/actions.tsx'
+import { ActionOutlet, useActions, type Actions } from '../parts/actions.tsx'
 import { keyLink } from '../parts/addresses.ts'
 import { CopyButton } from '../parts/files.tsx'
 import { takeFocus } from '../parts/focus.ts'
 import { Heading } from '../parts/heading.tsx'
 import { duration, say, sentence, verbatim } from '../parts/language.tsx'
 import { useMounted } from '../parts/mount.ts'
-import { navigate, useTitle, visit } from '../parts/navigation.ts'
+import { useTitle } from '../parts/navigation.ts'
+import { keyDeletion } from './deletion.tsx'
 import { draftSlot, isUnsaved, type Draft } from './drafts.ts'
 import type { FormatChoice } from './editor.tsx'
 import { formatOf } from './formats.ts'
 import { History } from './history.tsx'
 import { KeyEditor } from './key-editor.tsx'
 import { LockNotice } from './lock.tsx'
-import { ParentFolders, lastPartOf, parentLink } from './parents.tsx'
+import { ParentFolders, lastPartOf } from './parents.tsx'
 import { ValueView, contentsOf, download, editableText, type KeyRecord } from './value.tsx'
 
 export function KeyView({ name }: { name: string }): ComponentChildren {
@@ -129,28 +129,9 @@ function KeyButtons({ record, actions, wasEdited }: KeyButtonsProps): ComponentC
       )}
       {text && <CopyButton text={text} />}
       <button onClick={() => download(record)}>{say('download')}</button>
-      <button class="destructive" onClick={() => actions.ask(deletionOf(record, lacksVersions))}>
+      <button class="destructive" onClick={() => actions.ask(keyDeletion(record, lacksVersions))}>
         {say('delete')}
       </button>
     </span>
   )
-}
-
-function deletionOf({ Key: key, Session, ModifyIndex: cas }: KeyRecord, lacksVersions: boolean): Action {
-  const opened = visit.value
-  return {
-    title: say('deleteKey'),
-    warning: lacksVersions ? say('noVersionsToUndo') : undefined,
-    about: [
-      sentence('keyWillBeDeleted', { key: <b class="mono">{verbatim(key)}</b> }),
-      Session !== undefined && [say('space'), say('deletingLocked')],
-    ],
-    name: say('delete'),
-    async run() {
-      const isGone = await send(request('DELETE /v1/kv/{key}', { path: { key }, query: { cas } }))
-      if (!isGone) throw new Error(say('notDeleted'))
-      // If the user has opened another view in the meantime, stay there.
-      if (visit.value === opened) navigate(parentLink(key))
-    },
-  }
 }

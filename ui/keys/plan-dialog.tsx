@@ -1,5 +1,4 @@
 /** The dialog in which an undo, a copy or an import shows what it will write. */
-import { effect } from '@preact/signals'
 import type { ComponentChildren } from 'preact'
 import { useLayoutEffect, useMemo, useRef } from 'preact/hooks'
 import type { Outcome } from '../../src/key-plan/apply.ts'
@@ -12,7 +11,7 @@ import { DialogTitle } from '../parts/dialog-title.tsx'
 import { placeOf } from '../parts/focus.ts'
 import { say, sentence } from '../parts/language.tsx'
 import { useMounted } from '../parts/mount.ts'
-import { secret } from '../parts/session.ts'
+import { onTokenChange } from '../parts/session.ts'
 import { LoginLink } from '../parts/visibility.tsx'
 import { EditList } from './edit-list.tsx'
 import { sharedFolder } from './folder-names.ts'
@@ -21,10 +20,8 @@ import { Review, type OpenPlan } from './review.ts'
 
 const latest = new Map<string, Review>()
 
-// A failed plan contains values, which must not come back after a logout.
-effect(() => {
-  if (secret() === '') latest.clear()
-})
+// A failed plan contains values, which must not be shown to another token.
+onTokenChange(() => latest.clear())
 
 /** The browser's Back button leaves a view during a write. The next folder view then shows its progress or failure. */
 function reviewIn(scope: Scope): Review {

@@ -9,6 +9,7 @@ import { say } from '../parts/language.tsx'
 import { hasAccessControl, selfWhenKnown } from '../parts/self.ts'
 import { secret } from '../parts/session.ts'
 import { inSlices } from '../parts/task.ts'
+import { isPartial } from '../parts/visibility.tsx'
 
 const requestMsMax = 120_000
 /** Leaves room for Base64 and the other members. */
@@ -42,16 +43,23 @@ async function limitedText({ body }: Response): Promise<string> {
   throw new Error(say('folderTooLarge', { size: searchBytesMax / 2 ** 20 }))
 }
 
-/** `rows` is undefined after status 404. */
+export interface Rows<Row> {
+  /** Undefined after status 404. */
+  readonly rows: readonly Row[] | undefined
+  readonly isFiltered: boolean
+  readonly index: number
+}
+
 export async function readRows<Row>(
   scope: Scope,
   list: ApiRequest<Row[]>,
   signal?: AbortSignal,
-): Promise<{ readonly rows: readonly Row[] | undefined; readonly isFiltered: boolean }> {
+): Promise<Rows<Row>> {
   const response = await fetchIn(scope, list, signal)
   const body = await limitedText(response)
+  const index = Number(response.headers.get('X-Consul-Index'))
   if (response.ok || response.status === 404)
-    return { rows: response.ok ? parseBody(list, body) : undefined, isFiltered: isFiltered(response) }
+    return { rows: response.ok ? parseBody(list, body) : undefined, isFiltered: isFiltered(response), index }
   const message = say('keysNotRead', { reason: reasonOf(response, body) })
   throw codeOf(response).startsWith('access.') ? new Denied(message) : new Error(message)
 }
@@ -76,7 +84,7 @@ export async function readFolder(
   const [found] = await Promise.all([readRows(scope, list, signal), selfWhenKnown()])
   return {
     keys: await inSlices(decoded(found.rows ?? []), signal),
-    isPartial: found.isFiltered || mayHideKeys(),
+    isPartial: isPartial(found) || mayHideKeys(),
   }
 }
 

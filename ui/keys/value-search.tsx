@@ -1,12 +1,12 @@
 /** Finds text in the values of a folder. The text may be a password, so it enters no URL, request or storage. */
-import { effect, signal } from '@preact/signals'
+import { signal } from '@preact/signals'
 import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
 import { search, type Match } from '../../src/key-plan/search.ts'
 import { scopeKey, shownScope } from '../data/scope.ts'
 import { keyLink } from '../parts/addresses.ts'
 import { say, verbatim } from '../parts/language.tsx'
-import { secret } from '../parts/session.ts'
+import { onTokenChange } from '../parts/session.ts'
 import { useFirst } from '../parts/show-more.tsx'
 import { inSlices, useTask } from '../parts/task.ts'
 import { HiddenKeys, Unfinished } from './notices.tsx'
@@ -27,14 +27,9 @@ interface Query extends Place {
 const lastQuery = signal<Query>()
 
 // The next login may be somebody else's.
-effect(() => {
-  secret()
-  lastQuery.value = undefined
-})
+onTokenChange(() => (lastQuery.value = undefined))
 
-export const SearchTab = (props: FolderProps): ComponentChildren => <Search key={secret()} {...props} />
-
-function Search({ folder }: FolderProps): ComponentChildren {
+export function SearchTab({ folder }: FolderProps): ComponentChildren {
   const [scope, last] = [shownScope(), lastQuery.value]
   const query = last?.folder === folder && scopeKey(last) === scopeKey(scope) ? last : undefined
   const [text, setText] = useState(query?.text ?? '')

@@ -1,6 +1,6 @@
 /** The dialogs that change and delete an intention. */
 import type { Intention } from '../api.d.ts'
-import { Outage, fetchApi, reasonOf } from '../data/client.ts'
+import { fetchApi, reasonOf } from '../data/client.ts'
 import { request } from '../data/request.ts'
 import type { Action } from '../parts/actions.tsx'
 import { command, otherDatacenter } from '../parts/addresses.ts'
@@ -25,7 +25,7 @@ export function intentionCommand(verb: string, ends: Ends, ...flags: readonly st
 export async function readIntention(ends: Ends): Promise<Intention | undefined> {
   const read = request('GET /v1/connect/intentions/exact', { query: queryOf(ends) })
   const response = await fetchApi(read).catch(() => {
-    throw new Outage(say('noResponse'))
+    throw new Error(say('noResponse'))
   })
   if (response.ok) return response.json()
   if (response.status === 404) return undefined

@@ -9,7 +9,7 @@ import { Heading } from '../parts/heading.tsx'
 import { say, verbatim, written } from '../parts/language.tsx'
 import { Listing } from '../parts/listing.tsx'
 import { useTitle } from '../parts/navigation.ts'
-import { Absence, LoginLink, mayOmit } from '../parts/visibility.tsx'
+import { Absence } from '../parts/visibility.tsx'
 import { entryDraft } from './entry-editor.tsx'
 import { fullName, gistOf, idOf } from './entry-text.ts'
 import { MeshTabs } from './wording.tsx'
@@ -39,15 +39,12 @@ export function EntryList(): ComponentChildren {
       {all.length > 0 && (
         <Listing
           items={all}
+          responses={[entries]}
+          hidden={hidden}
           nameOf={(each) => `${idOf(each).Name} ${each.Kind}`}
           textOf={(each) => [each.Kind, each.Name, ...gistOf(each)].join(' ')}
           row={(each) => <EntryRow key={fullName(idOf(each))} entry={each} />}
         />
-      )}
-      {all.length > 0 && mayOmit(entries) && (
-        <p class="empty">
-          {hidden} <LoginLink class="button" />
-        </p>
       )}
       {entries.value?.length === 0 && (
         <Absence responses={[entries]} hidden={hidden}>

@@ -8,7 +8,7 @@ import { Heading } from '../parts/heading.tsx'
 import { say, verbatim, written } from '../parts/language.tsx'
 import { Listing } from '../parts/listing.tsx'
 import { useTitle } from '../parts/navigation.ts'
-import { Absence, LoginLink, mayOmit } from '../parts/visibility.tsx'
+import { Absence } from '../parts/visibility.tsx'
 import { deletion, intentionCommand, reversal } from './changes.tsx'
 import { verdictOf, type Verdict } from './decision.ts'
 import { NewIntentionButton, useIntentions } from './new-intention.tsx'
@@ -42,17 +42,14 @@ export function IntentionList(): ComponentChildren {
       {all.length > 0 && (
         <Listing
           items={all}
+          responses={[intentions]}
+          hidden={hidden}
           nameOf={(each) => `${9 - each.Precedence} ${keyOf(each)}`}
           textOf={textOf}
           row={(each) => (
             <IntentionRow key={keyOf(each)} intention={each} policy={policy} actions={actions} />
           )}
         />
-      )}
-      {all.length > 0 && mayOmit(intentions) && (
-        <p class="empty">
-          {hidden} <LoginLink class="button" />
-        </p>
       )}
       {intentions.value?.length === 0 && (
         <Absence responses={[intentions]} hidden={hidden}>

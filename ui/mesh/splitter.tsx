@@ -9,6 +9,7 @@ import type { Actions } from '../parts/actions.tsx'
 import { entryLink } from '../parts/addresses.ts'
 import { countChecks, worst } from '../parts/counts.ts'
 import { percent, say, sentence, verbatim } from '../parts/language.tsx'
+import { isPartial } from '../parts/visibility.tsx'
 import { fullName, idOf, textOf } from './entry-text.ts'
 import { chainRequest, current } from './reads.ts'
 import { WriteWarnings, putEntry } from './writes.tsx'
@@ -62,7 +63,7 @@ function useSplits(name: string): readonly ResolvedSplit[] {
 }
 
 function countUsable(instances: Live<Instance[]> | undefined, onlyPassing = false): number | undefined {
-  if (instances?.isFiltered) return undefined
+  if (instances && isPartial(instances)) return undefined
   const accepted = onlyPassing ? ['passing'] : ['passing', 'warning']
   return current(instances)?.filter(
     // The mesh sends nothing to the instances of a shared name.

@@ -1,8 +1,9 @@
 /** Creates, changes and deletes a namespace. */
 import type { ComponentChildren } from 'preact'
 import type { Namespace, NamespaceUsage } from '../api.d.ts'
-import { send, sendWarned } from '../data/client.ts'
+import { Rejection, send, sendWarned } from '../data/client.ts'
 import { request, type ApiRequest } from '../data/request.ts'
+import { firstFew } from '../history/names.tsx'
 import type { Action } from '../parts/actions.tsx'
 import { setParameter, shownNamespace } from '../parts/addresses.ts'
 import { list, say, sentence } from '../parts/language.tsx'
@@ -17,9 +18,16 @@ export interface Saved {
 
 type OnSaved = (saved: Saved) => void
 
-async function warningsOf(write: ApiRequest<Namespace>): Promise<readonly string[]> {
-  return (await sendWarned(write)).warnings
+/** `conflict` is the message for a write whose `cas` did not match. */
+async function warningsOf(write: ApiRequest<Namespace>, conflict: string): Promise<readonly string[]> {
+  const { warnings } = await sendWarned(write).catch((error: unknown) => {
+    throw error instanceof Rejection && error.code === 'namespace.changed' ? new Error(conflict) : error
+  })
+  return warnings
 }
+
+const read = (name: string): Promise<Namespace> =>
+  send(request('GET /v1/namespace/{name}', { path: { name } }))
 
 const bytesOf = (typed: string): number => Math.round(Number(typed) * MiB)
 
@@ -30,7 +38,6 @@ function changeOfMark(ticked: string, wasMarked = false): { Production?: boolean
 }
 
 export function creation(taken: readonly string[], onSaved: OnSaved): Action {
-  // The servers would replace the description and the limit of a namespace with this name.
   const faultOf = (name: string): string =>
     taken.includes(name)
       ? say('namespaceExists', { name })
@@ -56,13 +63,15 @@ export function creation(taken: readonly string[], onSaved: OnSaved): Action {
         MaxBytes: bytesOf(valueOf('limit')),
         ...changeOfMark(valueOf('production')),
       }
-      onSaved({ name, isNew: true, warnings: await warningsOf(request('PUT /v1/namespace', { body })) })
+      const write = request('PUT /v1/namespace', { query: { cas: 0 }, body })
+      onSaved({ name, isNew: true, warnings: await warningsOf(write, say('namespaceExists', { name })) })
     },
   }
 }
 
-export function change(record: Namespace, onSaved: OnSaved): Action {
-  const name = record.Name
+/** Reads the record, because the list may be seconds old. */
+export async function change(name: string, onSaved: OnSaved): Promise<Action> {
+  const record = await read(name)
   return {
     title: say('editNamespace', { name }),
     about: undefined,
@@ -71,14 +80,19 @@ export function change(record: Namespace, onSaved: OnSaved): Action {
     isHarmless: true,
     async run(valueOf) {
       const MaxBytes = name === defaultNamespace ? 0 : bytesOf(valueOf('limit'))
-      const { Production: wasMarked, ...kept } = record
+      const { Production: wasMarked, Usage: _, ...kept } = record
       const body = {
         ...kept,
         Description: valueOf('description'),
         MaxBytes,
         ...changeOfMark(valueOf('production'), wasMarked),
       }
-      const warnings = await warningsOf(request('PUT /v1/namespace/{name}', { path: { name }, body }))
+      const write = request('PUT /v1/namespace/{name}', {
+        path: { name },
+        query: { cas: record.ModifyIndex },
+        body,
+      })
+      const warnings = await warningsOf(write, say('namespaceChanged', { name }))
       onSaved({ name, isNew: false, warnings })
     },
   }
@@ -87,15 +101,29 @@ export function change(record: Namespace, onSaved: OnSaved): Action {
 /** Only a typed name forces it, so the servers refuse if an empty namespace has been filled meanwhile. */
 export async function deletion(name: string): Promise<Action> {
   const opened = visit.value
-  const { Usage: usage } = await send(request('GET /v1/namespace/{name}', { path: { name } }))
-  const force = !usage || usage.Keys + usage.Instances + usage.Sessions > 0
+  const { Usage: usage } = await read(name)
+  const peers = usage?.Peers ?? []
+  const takers = peers.filter(({ Takes }) => Takes).map(({ Name }) => Name)
+  const force = !usage || usage.Keys + usage.Instances + usage.Sessions + peers.length > 0
   const question = say('typeNamespace', { name })
   return {
     title: say('deleteNamespaceQuestion', { name }),
-    warning: say('cannotBeUndone'),
-    about: force
-      ? usage && sentence('namespaceLoses', { contents: <b>{contentsOf(usage)}</b> })
-      : say('namespaceIsEmpty'),
+    warning: [
+      takers.length > 0 && [
+        sentence('namespaceHasTakers', { names: firstFew(takers), count: takers.length }),
+        say('space'),
+      ],
+      say('cannotBeUndone'),
+    ],
+    about: [
+      force
+        ? usage && sentence('namespaceLoses', { contents: <b>{contentsOf(usage)}</b> })
+        : say('namespaceIsEmpty'),
+      peers.length > 0 && [
+        say('space'),
+        sentence('namespaceLosesShares', { names: firstFew(peers.map(({ Name }) => Name)) }),
+      ],
+    ],
     fields: force && <NameField label={question} faultOf={(typed) => (typed === name ? '' : question)} />,
     name: say('deleteNamespace'),
     async run() {

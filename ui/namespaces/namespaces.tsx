@@ -14,6 +14,7 @@ import { Listing } from '../parts/listing.tsx'
 import { useMounted } from '../parts/mount.ts'
 import { useTitle } from '../parts/navigation.ts'
 import { RowMark, StateMark } from '../parts/states.tsx'
+import { Count } from '../parts/visibility.tsx'
 import { change, contentsOf, creation, deletion, type Saved } from './dialogs.tsx'
 import { failuresOf } from './elsewhere.tsx'
 import { isFailing, stateOfNamespace, worstFirst, type Hidden } from './health.ts'
@@ -56,7 +57,7 @@ export function NamespacesView(): ComponentChildren {
       <Heading
         title={
           <>
-            {say('namespaces')} <small>{written(all.value?.length)}</small>
+            {say('namespaces')} {all.value && <Count count={all.value.length} responses={[all]} />}
           </>
         }
       >
@@ -80,6 +81,7 @@ export function NamespacesView(): ComponentChildren {
       {all.value && (summaries.isLoaded || isOutdated) && (
         <Listing
           items={items}
+          responses={[all]}
           textOf={({ record }) => `${record.Name} ${record.Description}`}
           idOf={({ record }) => record.Name}
           row={(item) => (
@@ -132,7 +134,11 @@ interface RowProps extends Item {
 
 function Row({ record, summary, hidden, isOutdated, actions, onSaved }: RowProps): ComponentChildren {
   const { Name: name, Description: description, Usage: usage } = record
-  const state = summary && (!hidden || isFailing(summary)) ? stateOfNamespace(summary) : undefined
+  const state =
+    summary && (!(hidden || summary.PartlyHidden) || isFailing(summary))
+      ? stateOfNamespace(summary)
+      : undefined
+  const askToChange = (): Promise<void> => actions.run(async () => actions.ask(await change(name, onSaved)))
   const askToDelete = (): Promise<void> => actions.run(async () => actions.ask(await deletion(name)))
   return (
     <li>
@@ -150,11 +156,19 @@ function Row({ record, summary, hidden, isOutdated, actions, onSaved }: RowProps
         </span>
         <span class={classes('state', state && state !== 'passing' ? state : 'unknown')}>
           {(summary && failuresOf(summary)) ||
-            say(hidden ? hiddenTexts[hidden] : summary ? 'noFailuresSeen' : 'healthUnknown')}
+            say(
+              hidden
+                ? hiddenTexts[hidden]
+                : !summary
+                  ? 'healthUnknown'
+                  : summary.PartlyHidden
+                    ? 'namespacePartlyHidden'
+                    : 'noFailuresSeen',
+            )}
         </span>
         {usage && <Usage usage={usage} />}
         <span class="amount">
-          <button aria-label={`${say('edit')} ${name}`} onClick={() => actions.ask(change(record, onSaved))}>
+          <button aria-label={`${say('edit')} ${name}`} onClick={askToChange}>
             {say('edit')}
           </button>
           {name !== defaultNamespace && !record.Production && (

@@ -7,12 +7,13 @@ import { lostAt } from '../data/connection.ts'
 import { hasFailed, useLive, type Live } from '../data/live.ts'
 import { request } from '../data/request.ts'
 import { callsOf } from '../graph/calls.ts'
-import { useFailingCalls } from '../graph/failing-calls.ts'
-import type { Event } from '../history/events.ts'
+import { useFailingCalls } from '../graph/graph-data.ts'
+import type { Feed } from '../history/feed.ts'
 import { useTimelines, type Timelines } from '../history/timelines.ts'
+import { useEvidence } from '../incidents/evidence.ts'
 import { isBlocked, useElsewhere } from '../namespaces/elsewhere.tsx'
 import { isInDefault } from '../parts/addresses.ts'
-import { mayOmit } from '../parts/visibility.tsx'
+import { isPartial, mayOmit } from '../parts/visibility.tsx'
 import { sharedNamesDown } from '../peers/imports.ts'
 import { peersIn, usePeerSummaries } from '../peers/summaries.ts'
 import type { Facts } from './verdict.ts'
@@ -31,7 +32,7 @@ function gapOf(sources: readonly Live<unknown>[]): Facts['gap'] {
 export function useFacts(
   conditions: AllConditions,
   ofNodes: Timelines,
-  events: readonly Event[],
+  feed: Feed,
 ): Facts | 'loading' | 'unknown' | 'denied' {
   const cluster = useCluster()
   const leadersView = useLive(request('GET /v1/operator/raft/configuration', { query: { consistent: true } }))
@@ -52,7 +53,7 @@ export function useFacts(
     timelineOf: ofNodes.on,
     conditions: conditions.ofDatacenter,
     calls: graph.value && callsOf(graph.value),
-    events,
+    ...useEvidence(feed, health.services, ofNodes.all),
     sharedDown,
     otherNamespaces: elsewhere.others,
     isProduction: elsewhere.here.isProduction,
@@ -60,6 +61,8 @@ export function useFacts(
     isOutsideDefault: !isInDefault(),
     isOutdated: lostAt.value !== undefined || sources.some(hasFailed),
     gap: gapOf([...sources, leadersView, conditions.source, ofNodes.source, ...further]),
+    lacksServices: isPartial(health.summaries),
+    lacksNodes: isPartial(...members.sources.slice(0, 1)),
     isPartial:
       mayOmit(health.summaries, ...members.sources, conditions.source, ...further) ||
       elsewhere.others.some(({ ServicesHidden }) => ServicesHidden) ||

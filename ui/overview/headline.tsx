@@ -23,6 +23,7 @@ const titles = {
   'outage-elsewhere': 'outagesElsewhere',
   'trouble-elsewhere': 'troubleElsewhere',
   pending: 'loading',
+  'health-hidden': 'healthPartlyHidden',
   'visible-is-well': 'visibleIsWell',
   'all-is-well': 'allIsWell',
 } as const

@@ -29,7 +29,7 @@ export function Overview(): ComponentChildren {
   const conditions = useAllConditions()
   const ofNodes = useNodeTimelines()
   const feed = useFeed(200)
-  const facts = useFacts(conditions, ofNodes, feed.uncut)
+  const facts = useFacts(conditions, ofNodes, feed)
   const verdict = useMemo(() => typeof facts === 'object' && verdictOf(facts), [facts])
   if (facts === 'denied') return <NothingToSee />
   // The warnings may explain why the rest is missing.

@@ -3,6 +3,7 @@ import type { ComponentChildren } from 'preact'
 import { stateOfNode } from '../catalog/causes.ts'
 import { outdatedNodes } from '../catalog/condition-groups.ts'
 import { caveatOf } from '../catalog/service-health.tsx'
+import { isUnseen } from '../catalog/service-verdict.ts'
 import { viewLink } from '../parts/addresses.ts'
 import { HealthBar } from '../parts/health.tsx'
 import { say, written } from '../parts/language.tsx'
@@ -18,7 +19,7 @@ interface Counted {
 }
 
 export function Tiles({
-  facts: { services, nodes, conditions, timelineOf, sharedDown = [] },
+  facts: { services, nodes, conditions, timelineOf, sharedDown = [], lacksServices, lacksNodes },
 }: {
   facts: Facts
 }): ComponentChildren {
@@ -29,7 +30,12 @@ export function Tiles({
     const { verdict } = each
     return {
       state: verdict.state,
-      caveat: verdict.basis === 'calls' ? say('withFailingCalls') : caveatOf(verdict),
+      caveat:
+        verdict.basis === 'calls'
+          ? say('withFailingCalls')
+          : isUnseen(verdict)
+            ? say('partlyHidden')
+            : caveatOf(verdict),
     }
   })
   const ofNodes = nodes.map((node): Counted => {
@@ -40,8 +46,8 @@ export function Tiles({
   })
   return (
     <div class="tiles">
-      <Tile view="services" all={ofServices} note={say('countInstances', { count })} />
-      <Tile view="nodes" all={ofNodes} />
+      <Tile view="services" all={ofServices} note={say('countInstances', { count })} isPart={lacksServices} />
+      <Tile view="nodes" all={ofNodes} isPart={lacksNodes} />
     </div>
   )
 }
@@ -50,10 +56,12 @@ function Tile({
   view,
   all,
   note,
+  isPart,
 }: {
   view: 'services' | 'nodes'
   all: readonly Counted[]
   note?: string
+  isPart: boolean | undefined
 }): ComponentChildren {
   const legend = [...Map.groupBy(all, ({ state, caveat }) => caveat ?? stateWord(state))]
     .map(([word, alike]) => ({ word, count: alike.length, state: alike[0]?.state ?? 'passing' }))
@@ -61,7 +69,8 @@ function Tile({
   return (
     <a class="tile" href={viewLink(view)}>
       <span>
-        {say(view)} <small>{note}</small>
+        {isPart ? say(view === 'nodes' ? 'visibleNodes' : 'visibleServices') : say(view)}{' '}
+        <small>{note}</small>
       </span>
       <strong>{written(all.length)}</strong>
       <HealthBar counts={countStates(all, ({ state }) => state)} />

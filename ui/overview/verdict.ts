@@ -7,6 +7,7 @@ import {
   needsAction,
   type ConditionGroup,
 } from '../catalog/condition-groups.ts'
+import { isUnseen } from '../catalog/service-verdict.ts'
 import { downIn, incidentsOf, type Incident, type IncidentFacts } from '../incidents/incidents.ts'
 import { failureOf } from '../incidents/suspect.ts'
 import { isFailing, isProductionDown, type Hidden } from '../namespaces/health.ts'
@@ -37,6 +38,9 @@ export interface Facts extends IncidentFacts {
   readonly gap?: 'pending' | 'failed' | undefined
   /** The user may not see everything. */
   readonly isPartial?: boolean
+  /** The agent has omitted some from these lists. */
+  readonly lacksServices?: boolean
+  readonly lacksNodes?: boolean
   /** The shared names without a healthy instance. */
   readonly sharedDown?: readonly Imported<SharedName>[]
   readonly otherNamespaces?: readonly NamespaceSummary[]
@@ -64,6 +68,7 @@ type Kind =
   | 'peerings'
   | 'notifications'
   | 'pending'
+  | 'health-hidden'
   | 'visible-is-well'
   | 'all-is-well'
 
@@ -152,10 +157,12 @@ function kindOfConditions(urgent: readonly ConditionGroup[]): { kind: Kind; coun
   return { kind: 'agents-in-trouble', count: Math.max(named, ...ofAgents.map((each) => each.count)) }
 }
 
-function calm({ gap, isPartial, otherNamespaces = [] }: Facts): { kind: Kind; count?: number } {
+function calm({ gap, isPartial, services, otherNamespaces = [] }: Facts): { kind: Kind; count?: number } {
   const count = otherNamespaces.filter(isFailing).length
   if (count > 0) return { kind: 'trouble-elsewhere', count }
   if (gap) return { kind: gap === 'failed' ? 'unknown' : 'pending' }
+  const unseen = services.filter(({ verdict }) => isUnseen(verdict)).length
+  if (unseen > 0) return { kind: 'health-hidden', count: unseen }
   return { kind: isPartial ? 'visible-is-well' : 'all-is-well' }
 }
 

@@ -2,7 +2,6 @@
 import { signal } from '@preact/signals'
 import type { ComponentChildren } from 'preact'
 import { useMemo } from 'preact/hooks'
-import { Outage, whenAvailable } from '../data/client.ts'
 import { withNamespace } from '../namespaces/label.tsx'
 import { DialogTitle } from './dialog-title.tsx'
 import { placeOf } from './focus.ts'
@@ -22,6 +21,8 @@ export interface Action {
   readonly about: ComponentChildren
   /** Inputs, for what the action needs to know. */
   readonly fields?: ComponentChildren
+  /** Inputs that most users leave alone. They do not take the focus from the button to cancel. */
+  readonly options?: ComponentChildren
   /** Of the button. Without it, the user has to do something elsewhere. */
   readonly name?: string | undefined
   /** Enter confirms it at once; otherwise, the button to cancel has the focus first. */
@@ -30,9 +31,16 @@ export interface Action {
   readonly run?: (valueOf: (field: string) => string) => Promise<unknown>
 }
 
+/** A quicker action needs no notice. */
+const slowMs = 500
+
 export class Actions {
   readonly asked = signal<Action | (() => Action)>()
   readonly error = signal<Error>()
+  /** The number of actions that have kept the user waiting, as during an election. */
+  readonly slow = signal(0)
+  /** Counts the dialogs, so that one which follows another opens anew. */
+  turn = 0
   /** Where the dialog was opened. */
   #returnFocus = (): void => {}
 
@@ -40,6 +48,7 @@ export class Actions {
   ask(action: Action | (() => Action)): void {
     if (!this.asked.value) this.#returnFocus = placeOf(document.activeElement)
     this.asked.value = action
+    this.turn++
   }
 
   close(): void {
@@ -56,12 +65,18 @@ export class Actions {
   /** Runs an action without asking for confirmation. */
   async run(run: () => Promise<unknown>): Promise<void> {
     this.clear()
+    let isSlow = false
+    const timer = setTimeout(() => {
+      isSlow = true
+      this.slow.value++
+    }, slowMs)
     try {
       await run()
     } catch (error) {
       this.error.value = error instanceof Error ? error : new Error(String(error))
-      // The user can retry once the agent has a leader.
-      if (error instanceof Outage) void whenAvailable().then(() => this.error.value === error && this.clear())
+    } finally {
+      clearTimeout(timer)
+      if (isSlow) this.slow.value--
     }
   }
 }
@@ -76,12 +91,19 @@ export function ActionOutlet({ actions }: { actions: Actions }): ComponentChildr
   const [asked, error] = [actions.asked.value, actions.error.value]
   return (
     <>
+      {actions.slow.value > 0 && (
+        <p class="notice warning waiting" role="status">
+          {say('waitingForAgent')}
+        </p>
+      )}
       {error && (
         <p class="notice critical" role="alert" ref={reveal}>
           {error.message}
         </p>
       )}
-      {asked && <Dialog action={typeof asked === 'function' ? asked() : asked} actions={actions} />}
+      {asked && (
+        <Dialog key={actions.turn} action={typeof asked === 'function' ? asked() : asked} actions={actions} />
+      )}
     </>
   )
 }
@@ -89,16 +111,13 @@ export function ActionOutlet({ actions }: { actions: Actions }): ComponentChildr
 /** Closing a dialog, instead of just removing it, restores the focus. */
 const closeAround = (element: Element): void => element.closest('dialog')?.close()
 
-const valueIn = ({ type, checked, value }: HTMLInputElement): string =>
-  type === 'checkbox' && !checked ? '' : value
-
 function Dialog({ action, actions }: { action: Action; actions: Actions }): ComponentChildren {
   const { title, warning, isReplicated, about, name, isHarmless = false, fields, run } = action
   const show = useMounted<HTMLDialogElement>((dialog) => dialog.showModal())
   const submit = (form: HTMLFormElement): void => {
+    const values = new FormData(form)
     closeAround(form)
-    if (run)
-      void actions.run(() => run((field) => valueIn(form.elements.namedItem(field) as HTMLInputElement)))
+    if (run) void actions.run(() => run((field) => (values.get(field) as string | null) ?? ''))
   }
   return (
     <dialog ref={show} aria-labelledby="question" onClose={() => actions.close()}>
@@ -112,6 +131,7 @@ function Dialog({ action, actions }: { action: Action; actions: Actions }): Comp
         {warning && <p class="notice">{warning}</p>}
         <div>{about}</div>
         {fields}
+        {action.options}
         <span class="actions">
           <button
             type="button"

@@ -63,6 +63,12 @@ export function sentence(
     })
 }
 
+/** The words of all forms of a text, without its values. */
+export function wordingOf(id: TextId): string {
+  const forms = typeof texts[id] === 'string' ? [texts[id]] : Object.values(texts[id])
+  return forms.join(' ').replaceAll(/\{\w+\}/g, ' ')
+}
+
 function patternOf(id: TextId, count: unknown) {
   const found = texts[id] ?? id
   if (typeof found === 'string') return found
@@ -90,7 +96,9 @@ const units: Readonly<Record<string, TextWith<'amount'>>> = {
 
 /** @param text as the agent writes it: `1m30s` */
 export const duration = (text: string) =>
-  text.replaceAll(/([\d.]+)(ms|[hms])/g, (_, amount, unit) => say(units[unit] ?? 'seconds', { amount }))
+  text.replaceAll(/(?<![\d.])([\d.]+)(ms|[hms])/g, (_, amount, unit) =>
+    say(units[unit] ?? 'seconds', { amount }),
+  )
 
 /** Rounds down to the units that matter: “12 min”, “3 h 5 min”, “4 days”. */
 export function lengthOf(ms: number) {

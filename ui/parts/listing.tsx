@@ -13,7 +13,7 @@ import { focusIn } from './focus.ts'
 import { say, sentence } from './language.tsx'
 import { hasAccessControl } from './self.ts'
 import { useSteadyRows } from './steady-rows.ts'
-import { LoginLink } from './visibility.tsx'
+import { LoginLink, Omissions, type Responses } from './visibility.tsx'
 import { countStates, rankOf, type State } from './vocabulary.ts'
 
 /** Rows shown initially. More appear on request, or after a better search. */
@@ -22,6 +22,10 @@ const { compare } = new Intl.Collator(undefined, { numeric: true })
 
 export interface ListingProps<T> extends Searchable<T> {
   readonly items: readonly T[]
+  /** Those that the items come from. The list says so if they may lack some. */
+  readonly responses: Responses
+  /** Says that in other words. */
+  readonly hidden?: ComponentChildren
   readonly kind?: RowKind
   /** Renders a list item with a key. */
   readonly row: (item: T) => ComponentChildren
@@ -77,6 +81,7 @@ export function Listing<T>(props: ListingProps<T>): ComponentChildren {
           )}
         </div>
       )}
+      <Omissions responses={props.responses}>{props.hidden}</Omissions>
     </>
   )
 }

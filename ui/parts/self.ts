@@ -4,6 +4,7 @@ import type { AgentSelf } from '../api.d.ts'
 import { codeOf, fetchApi } from '../data/client.ts'
 import { request } from '../data/request.ts'
 import { shownNamespace } from './addresses.ts'
+import { secret } from './session.ts'
 
 /** The API description leaves the contents of `DebugConfig` open. */
 interface Self extends AgentSelf {
@@ -21,9 +22,12 @@ const isGuarded = signal<boolean>()
 const retryMs = 2_000
 
 export function meetSelf(): void {
+  const asked = secret()
+  known.value = undefined
   meeting = fetchApi(request('GET /v1/agent/self'), { isLocal: true })
     .then(async (response) => {
-      if (response.ok) known.value = await response.json()
+      const found = response.ok && (await response.json())
+      if (found && asked === secret()) known.value = found
       // ACL endpoints return 401 while ACLs are disabled, which makes browsers forget a proxy's password.
       if (known.value) isGuarded.value = known.value.DebugConfig?.ACLsEnabled === true
       else if (codeOf(response).startsWith('access.')) isGuarded.value = true

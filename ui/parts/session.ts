@@ -1,79 +1,73 @@
-/** The user's token. The browser stores it until the tab is closed. A new tab gets it from the open ones. */
+/** The user's token, which is the same in all tabs. The browser stores it until the last of them is closed. */
 import { signal } from '@preact/signals'
 import { notePort } from '../namespaces/port.ts'
 import { defaultNamespace } from '../namespaces/rules.ts'
 import { reloadAt } from './focus.ts'
 
 const place = 'proconsul-token'
+const timePlace = 'proconsul-token-time'
 
-/** Fixed until the page reloads, unless the login ends. The page must not act as if another token were in use. */
 const stored = signal(sessionStorage.getItem(place) ?? '')
 
 /** Empty if the user is not logged in. */
 export const secret = () => stored.value
+
+/** Also calls the listener at once. Whatever was read with the old token must be dropped. */
+export const onTokenChange = (listener: () => void): void => void stored.subscribe(listener)
 
 export const session = {
   /** An agent has responded that it does not know the token. */
   isDoubted: false,
 }
 
+interface Login {
+  readonly token: string
+  /** The latest login or logout wins. */
+  readonly at: number
+}
+
 const tabs = new BroadcastChannel(place)
-/** A later reply from another tab would interrupt the user. */
-const answerMs = 10_000
+
+/** Undefined in a new tab. */
+function ownLogin(): Login | undefined {
+  const token = sessionStorage.getItem(place)
+  return token === null ? undefined : { token, at: Number(sessionStorage.getItem(timePlace)) }
+}
 
 /**
- * Reloads the page, to remove data that needed the old token.
- * @param token empty to log out, in all tabs
+ * Changes the token of all tabs. A login reloads none of them, so that their drafts survive.
+ * @param token empty to log out
  */
-export function logInWith(token: string) {
-  if (token !== '') return use(token)
-  tabs.postMessage({ ended: stored.value })
-  forgetToken()
+export function logInWith(token: string): void {
+  const login: Login = { token, at: Math.max(Date.now(), (ownLogin()?.at ?? 0) + 1) }
+  tabs.postMessage(login)
+  follow(login)
 }
 
-/** Does not rely on the reload, which a user with unsaved edits can decline. */
-function forgetToken() {
-  continueWith('')
-  reloadAt('h1')
+function follow({ token, at }: Login): void {
+  const isLogout = token === '' && stored.value !== ''
+  sessionStorage.setItem(timePlace, String(at))
+  sessionStorage.setItem(place, token)
+  stored.value = token
+  // This removes the drafts too, unless the user declines.
+  if (isLogout) reloadAt('h1')
 }
 
-// Back may revive a whole page from before the logout, with its token and whatever it showed.
+tabs.addEventListener('message', ({ data }: MessageEvent<Login | 'ask'>) => {
+  const own = ownLogin()
+  if (data === 'ask') return own && tabs.postMessage(own)
+  if (data.at > (own?.at ?? -1)) follow(data)
+})
+
+// A tab that showed another site has missed the changes meanwhile. One that is logging in needs no token.
 addEventListener('pageshow', ({ persisted }) => {
-  if (!persisted || stored.value === (sessionStorage.getItem(place) ?? '')) return
+  if (!persisted) return
+  if (stored.value === (ownLogin()?.token ?? '')) return tabs.postMessage('ask')
+  // Back has revived a whole page from before the change, with whatever it showed.
   document.body.replaceChildren()
   location.reload()
 })
-
-function use(token: string) {
-  sessionStorage.setItem(place, token)
-  reloadAt('h1')
-}
-
-/** Renews an expired login in all tabs without reloading them, so that unsaved edits survive. */
-export function replaceToken(ended: string, token: string) {
-  tabs.postMessage({ replaced: ended, token })
-  continueWith(token)
-}
-
-function continueWith(token: string) {
-  sessionStorage.setItem(place, (stored.value = token))
-}
-
-/** A tab in which the user has logged out, or is logging in, does not request the token from other tabs. */
-let isAsking = sessionStorage.getItem(place) === null && !location.pathname.endsWith('/oidc/callback')
-if (isAsking) tabs.postMessage({ isAsking })
-setTimeout(() => (isAsking = false), answerMs)
-
-tabs.addEventListener('message', ({ data }) => {
-  if (stored.value !== '' && data.ended === stored.value) forgetToken()
-  else if (stored.value !== '' && data.replaced === stored.value) continueWith(data.token)
-  else if (data.isAsking && sessionStorage.getItem(place))
-    tabs.postMessage({ token: sessionStorage.getItem(place) })
-  else if (isAsking && data.token) {
-    isAsking = false
-    use(data.token)
-  }
-})
+if (!location.pathname.endsWith('/oidc/callback')) tabs.postMessage('ask')
 
 /** Calls `fetch` with this token or another one. */
 export async function ask(address: string, options: RequestInit = {}, token = secret()) {

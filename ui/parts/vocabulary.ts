@@ -54,8 +54,8 @@ export const isMaintenance = ({ CheckID }: Pick<Check, 'CheckID'>) =>
 /** The state of an instance or a node. Only its timeline shows whether it is starting or flapping. */
 export function stateOfChecks(checks: readonly Check[], timeline?: Timeline): State {
   if (checks.some(isMaintenance)) return 'maintenance'
-  if (timeline?.State === 'flapping') return 'flapping'
   const status = worstState(checks.map(({ Status }) => Status))
+  if (timeline?.State === 'flapping' && status !== 'critical') return 'flapping'
   return status === 'critical' && timeline?.Status === 'starting' ? 'starting' : status
 }
 

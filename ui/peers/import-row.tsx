@@ -6,7 +6,7 @@ import { facts } from '../history/names.tsx'
 import { NamespaceLabel } from '../namespaces/label.tsx'
 import { HealthBar } from '../parts/health.tsx'
 import { say, sentence, verbatim } from '../parts/language.tsx'
-import { RowMark } from '../parts/states.tsx'
+import { RowMark, StateMark } from '../parts/states.tsx'
 import { isInDoubt, shownState, stateOfCounts, type State } from '../parts/vocabulary.ts'
 import { countOf, isLastKnown, stateOfImport, type Imported, type PeerState } from './imports.ts'
 
@@ -16,6 +16,7 @@ export const shownStateOf = (service: Imported): State =>
 
 export function ImportMark({ service }: { service: Imported }): ComponentChildren {
   const state = stateOfImport(service)
+  if (state === 'warning') return <StateMark state={state} label={say('instancesPartlyHidden')} />
   return <RowMark state={state} isDoubtful={isInDoubt(state, isLastKnown(service.peer.State))} />
 }
 
@@ -38,10 +39,22 @@ export function ImportRow({ service, href, isAmongLocal }: RowProps): ComponentC
           {isAmongLocal && <SharedFrom peer={peer} />}
         </span>
         <span class="amount">
-          {isAwaited ? say('awaitingImport') : <ImportHealth counts={service.Instances} state={peer.State} />}
+          {isAwaited ? (
+            say('awaitingImport')
+          ) : (
+            <ImportHealth
+              counts={service.Instances}
+              state={peer.State}
+              isPart={service.Hidden !== undefined}
+            />
+          )}
         </span>
         <span class="why">
-          {facts([isCutOff && say('peerNotConnected'), count > 0 && say('localHidden', { count })])}
+          {facts([
+            service.Hidden && say('instancesPartlyHidden'),
+            isCutOff && say('peerNotConnected'),
+            count > 0 && say('localHidden', { count }),
+          ])}
         </span>
       </a>
     </li>
@@ -58,7 +71,9 @@ function SharedFrom({ peer: { Name: peer, Namespace: name } }: Pick<Imported, 'p
 export function ImportHealth({
   counts,
   state,
+  isPart,
 }: {
+  isPart?: boolean
   counts: ImportSummary['Instances']
   state: PeerState
 }): ComponentChildren {
@@ -69,8 +84,10 @@ export function ImportHealth({
   const instances = { ...counts, starting: 0, maintenance: 0 }
   return (
     <>
-      <HealthBar counts={counts} />
-      <HealthyShare service={{ instances, state: stateOfCounts(counts) }} />
+      {!isPart && <HealthBar counts={counts} />}
+      <HealthyShare
+        service={{ instances, state: stateOfCounts(counts), ...(isPart && { Hidden: 'instances' }) }}
+      />
     </>
   )
 }

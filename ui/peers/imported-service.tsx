@@ -67,6 +67,7 @@ export function ImportedService({ peer, name, isShared }: Props): ComponentChild
       {found.length > 0 && (
         <Listing
           items={found}
+          responses={[instances]}
           nameOf={keyOf}
           textOf={(each) => [keyOf(each), addressOf(each), each.Service.Tags].flat().join(' ')}
           statusOf={({ Checks }) => shownState(stateOfChecks(Checks), isOutdated)}

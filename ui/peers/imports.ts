@@ -18,8 +18,10 @@ export const stateOfPeer = (state: PeerState): State =>
 export const countOf = ({ passing, warning, critical }: ImportSummary['Instances']): number =>
   passing + warning + critical
 
-export function stateOfImport({ Instances, Awaited }: ImportSummary): State {
+export function stateOfImport({ Instances, Awaited, Hidden }: ImportSummary): State {
   if (Awaited) return 'starting'
+  // The other instances may be better or worse.
+  if (Hidden) return stateOfCounts(Instances) === 'passing' ? 'warning' : 'degraded'
   return countOf(Instances) === 0 ? 'down' : stateOfCounts(Instances)
 }
 

@@ -36,6 +36,7 @@ export function PeerList(): ComponentChildren {
       {all.length > 0 && (
         <Listing
           items={all}
+          responses={[peerings]}
           nameOf={({ Name }) => Name}
           textOf={textOf}
           statusOf={({ State }) => stateOfPeer(State)}

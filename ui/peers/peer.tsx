@@ -140,6 +140,7 @@ function Imports({
         <Listing
           kind="services"
           items={all}
+          responses={[response]}
           nameOf={({ Name }) => Name}
           textOf={({ Name }) => Name}
           statusOf={shownStateOf}

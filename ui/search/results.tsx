@@ -153,14 +153,14 @@ function useMatches(title: ResultGroup['title'], items: Items, search: string): 
 
 /** Error messages and stack traces contain instance IDs and addresses, so users search for those. */
 function useInstances(search: string): ResultGroup {
-  const [found, setFound] = useState<{ search: string; services: readonly ServiceSummary[] }>()
+  const [found, setFound] = useState<{ search: string; services: readonly ServiceSummary[] | undefined }>()
   const isSearched = search.length >= instanceLettersMin
   useLayoutEffect(() => {
     if (!isSearched) return undefined
     const typing = new AbortController()
     const timer = setTimeout(async () => {
       const sent = request('GET /v1/internal/ui/services', { query: { stale: true, search } })
-      const services = await read(sent, typing.signal).catch(() => [])
+      const services = await read(sent, typing.signal).catch(() => undefined)
       if (!typing.signal.aborted) setFound({ search, services })
     }, typingMs)
     return () => {
@@ -168,8 +168,14 @@ function useInstances(search: string): ResultGroup {
       typing.abort()
     }
   }, [search])
-  if (found?.search === search) return instanceGroup(found.services, search)
-  return { title: 'instances', status: isSearched ? 'pending' : 'ok', count: 0, options: [] }
+  const isAnswered = found?.search === search
+  if (isAnswered && found.services) return instanceGroup(found.services, search)
+  return {
+    title: 'instances',
+    status: isAnswered ? 'failed' : isSearched ? 'pending' : 'ok',
+    count: 0,
+    options: [],
+  }
 }
 
 /** Omits services that already match by name or tag. */

@@ -1,6 +1,6 @@
 /** The dialog of the global search. */
 import type { ComponentChildren } from 'preact'
-import { useState } from 'preact/hooks'
+import { useLayoutEffect, useState } from 'preact/hooks'
 import { list, say, sentence, written } from '../parts/language.tsx'
 import { useMounted } from '../parts/mount.ts'
 import { navigate } from '../parts/navigation.ts'
@@ -12,12 +12,23 @@ export function SearchDialog({ onClose }: { onClose: () => void }): ComponentChi
   const show = useMounted<HTMLDialogElement>((dialog) => dialog.showModal())
   const groups = useResults(search)
   const options = groups.flatMap((group) => group.options)
+  const option = options[chosen]
+  // An Enter that follows the typing at once waits for the results. Instances come last, and outrank nothing.
+  const [isEntered, setIsEntered] = useState(false)
+  const isPending = groups.some(
+    ({ title, status }) => status === 'pending' && (title !== 'instances' || !option),
+  )
+  useLayoutEffect(() => {
+    if (!isEntered || isPending) return
+    setIsEntered(false)
+    if (option) navigate(option.href)
+  }, [isEntered, isPending])
   const onKeyDown = (event: KeyboardEvent): void => {
-    const option = options[chosen]
     const step = { ArrowDown: 1, ArrowUp: -1, Enter: 0 }[event.key]
-    if (step === undefined || event.isComposing || !option) return
+    if (step === undefined || event.isComposing) return
     event.preventDefault()
-    if (step === 0) return navigate(option.href)
+    if (step === 0) return option && chosen > 0 ? navigate(option.href) : setIsEntered(true)
+    if (!option) return
     const next = (chosen + step + options.length) % options.length
     document.getElementById(`match-${next}`)?.scrollIntoView({ block: 'nearest' })
     setChosen(next)
@@ -46,6 +57,7 @@ export function SearchDialog({ onClose }: { onClose: () => void }): ComponentChi
         onInput={(event) => {
           setSearch(event.currentTarget.value.trim())
           setChosen(0)
+          setIsEntered(false)
         }}
       />
       <Matches groups={groups.filter(({ count }) => count > 0)} chosen={chosen} />

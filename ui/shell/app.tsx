@@ -2,8 +2,9 @@
 import type { ComponentChildren } from 'preact'
 import { useLayoutEffect, useMemo, useState } from 'preact/hooks'
 import { NoRightsHere } from '../namespaces/hidden.tsx'
-import { visit } from '../parts/navigation.ts'
+import { openSection, visit } from '../parts/navigation.ts'
 import { self } from '../parts/self.ts'
+import { secret } from '../parts/session.ts'
 import { SearchDialog } from '../search/search.tsx'
 import { ErrorBoundary } from './boundary.tsx'
 import { UnknownDatacenter, useIsDatacenterUnknown, useOwnDatacenterRedirect } from './datacenters.tsx'
@@ -20,7 +21,12 @@ import {
 import { Banner, Denial } from './problems.tsx'
 import { View } from './routes.tsx'
 
+/** Another token gets a new page, so that no view keeps what the old one has read. Drafts live outside the views. */
 export function App(): ComponentChildren {
+  return <Page key={openSection() === 'oidc' ? 'logging in' : secret()} />
+}
+
+function Page(): ComponentChildren {
   const { id, path } = visit.value
   const [section = ''] = path.split('/')
   const isUnknown = useIsDatacenterUnknown()

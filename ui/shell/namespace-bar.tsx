@@ -10,6 +10,7 @@ import { isInDefault, shownNamespace, viewLink } from '../parts/addresses.ts'
 import { classes } from '../parts/classes.ts'
 import { say, verbatim } from '../parts/language.tsx'
 import { isSharedView, navigate, openSection, usesNamespaces } from '../parts/navigation.ts'
+import { isPartial } from '../parts/visibility.tsx'
 import { useGuard } from './namespaces.tsx'
 
 /** No namespace can have this name. */
@@ -28,7 +29,7 @@ function addressIn(name: string): string {
 
 export function NamespaceBar(): ComponentChildren {
   const [all, name] = [useNamespaces(), shownNamespace()]
-  const hasHiddenOthers = all.isFiltered && namesIn(all).length > 0
+  const hasHiddenOthers = isPartial(all) && namesIn(all).length > 0
   const guard = useGuard()
   const isNamed = onlyNamespace.value !== undefined || isProductionIn(all, defaultNamespace)
   const isUsed = !guard && (hasNamespaces(all) || hasHiddenOthers || isNamed)

@@ -19,7 +19,7 @@ import {
 import { Heading } from '../parts/heading.tsx'
 import { say, sentence } from '../parts/language.tsx'
 import { isSharedView, openSection, openView, useTitle, visit } from '../parts/navigation.ts'
-import { LoginLink, mayOmit } from '../parts/visibility.tsx'
+import { LoginLink, isPartial, mayOmit } from '../parts/visibility.tsx'
 
 /** Adds the namespace to an address without one, once the datacenter has any. */
 export function useNamespaceRedirect(): void {
@@ -33,7 +33,7 @@ export function useNamespaceRedirect(): void {
     home !== undefined &&
     openSection() !== 'oidc' &&
     (onlyNamespace.value ??
-      namespaceToName({ isStartPage, names: namesIn(all), home, isFiltered: all.isFiltered }))
+      namespaceToName({ isStartPage, names: namesIn(all), home, isFiltered: isPartial(all) }))
   useLayoutEffect(() => {
     if (!name) return
     setParameter('ns', name)

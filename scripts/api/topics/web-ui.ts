@@ -188,6 +188,7 @@ const importFields = {
   Name: 'Its name.',
   Instances: object(counts, 'Its imported instances. One without a check counts as passing.'),
   'Awaited?': flag('Its first message has not been stored yet, so lookups fail.'),
+  'Hidden?': choice(['instances'], 'The token may not see all of these.'),
 }
 const peerSummary = model('PeerSummary', 'A peering with the health of its imports.', {
   Name: 'Our name for the peer.',
@@ -314,6 +315,7 @@ export const webUi: Topic = {
             'ServicesHidden?': flag(
               'The token sees no service there, and lacks the rights to tell that there is none.',
             ),
+            'PartlyHidden?': flag('The token sees a service there without all its instances or sidecars.'),
             Services: integer('Its services, including those that are gone.'),
             FailingServices: integer('Those that are gone, down, flapping or degraded.'),
             DownServices: integer('Those of them without a healthy instance.'),

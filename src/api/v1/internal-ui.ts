@@ -91,7 +91,7 @@ type Test = (instance: ServiceInstance) => boolean
 type HiddenPart = 'instances' | 'proxies' | undefined
 
 /** The visible part of a service may pass while the service is down. */
-function hiddenPartOf(state: StateReader, name: string, isShown: Test): HiddenPart {
+export function hiddenPartOf(state: StateReader, name: string, isShown: Test): HiddenPart {
   if (!state.instances(name).run().value.every(isShown)) return 'instances'
   const isHiddenProxy: Test = (each) => each.service.kind === 'connect-proxy' && !isShown(each)
   return state.connectInstances(name).run().value.some(isHiddenProxy) ? 'proxies' : undefined

@@ -4,6 +4,7 @@ import type { Permission } from '../../ports/access.ts'
 import type { ApiReply } from '../../ports/request.ts'
 import { failure } from '../../base/failure.ts'
 import { expiryGuard } from '../../base/rules/key-expiry.ts'
+import { observerHeader } from '../../ports/route.ts'
 import type { Command } from '../../state/commands/command.ts'
 import type { ListQuery, Query } from '../../state/reader.ts'
 import type { KvRecord } from '../../state/records.ts'
@@ -75,11 +76,13 @@ const asRaw = (reply: ApiReply): ApiReply =>
 function readHistory(context: RegistryContext, call: Call): Promise<ApiReply> {
   // Writes to other keys can evict versions, so this response must not be cached.
   call.request.lease?.end()
+  // The web UI asks for each key that it shows. Trial mode would suggest `key:write` for all who only look.
+  const isLookOnTrial = call.rights.authorizer?.isTrial && observerHeader in call.request.headers
   return read(context, call, {
     query: context.registry.state.kvVersions(call.rest),
     form: '',
     visible: visibleToAll,
-    permission: () => ({ resource: 'key', access: 'write', name: call.rest }),
+    permission: () => ({ resource: 'key', access: isLookOnTrial ? 'read' : 'write', name: call.rest }),
     encode: (versions) => (versions.length > 0 ? encodeRows(versions, versionText) : undefined),
   })
 }

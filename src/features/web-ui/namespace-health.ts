@@ -6,6 +6,7 @@ import {
   seesService,
   visibleInstances,
 } from '../../api/reading/visibility.ts'
+import { hiddenPartOf } from '../../api/v1/internal-ui.ts'
 import { compareText } from '../../base/order.ts'
 import { maintenanceCheckId } from '../../base/rules/check-ids.ts'
 import type { Steps } from '../../base/steps.ts'
@@ -20,6 +21,8 @@ import { PeerSummaries } from './peer-summaries.ts'
 export interface NamespaceHealth {
   /** The counts of 0 say nothing about its health. Set by the rights, whether or not any service exists. */
   readonly ServicesHidden?: boolean
+  /** A service that the token sees has instances or sidecars that it does not. */
+  readonly PartlyHidden?: boolean
   readonly Services: number
   readonly FailingServices: number
   readonly DownServices: number
@@ -59,6 +62,7 @@ export function* healthOf(state: StateReader, viewer: Authorizer | undefined): S
   const mayMissServices = viewer !== undefined && !viewer.isTrial && !seesCatalog(viewer)
   return {
     ...(services.length === 0 && mayMissServices && { ServicesHidden: true }),
+    ...(mayMissServices && (yield* hasHiddenPart(state, viewer, local)) && { PartlyHidden: true }),
     Services: services.length,
     FailingServices: failing.length,
     DownServices: failing.filter(({ isDown }) => isDown).length,
@@ -71,12 +75,26 @@ export function* healthOf(state: StateReader, viewer: Authorizer | undefined): S
   }
 }
 
+function* hasHiddenPart(
+  state: StateReader,
+  viewer: Authorizer,
+  services: readonly Service[],
+): Steps<boolean> {
+  for (const { name } of services) {
+    if (hiddenPartOf(state, name, (instance) => visibleInstances.isShown(instance, viewer))) return true
+    yield
+  }
+  return false
+}
+
 /** The source reports its own failures. But a shared name that no lookup can answer is an outage here too. */
 function* sharedNamesDown(state: StateReader, viewer: Authorizer | undefined): Steps<readonly Service[]> {
   const peers = yield* new PeerSummaries(state, viewer).list({ hasTotals: false, importsOf: undefined })
   return peers
     .flatMap(({ SharedNames }) => SharedNames)
-    .filter(({ Awaited, Instances }) => !Awaited && Instances.passing + Instances.warning === 0)
+    .filter(
+      ({ Awaited, Hidden, Instances }) => !Awaited && !Hidden && Instances.passing + Instances.warning === 0,
+    )
     .map(({ Name }) => ({ name: Name, state: 'down', isDown: true, isShared: true }))
 }
 
@@ -103,11 +121,13 @@ function* inCatalog(state: StateReader, viewer: Authorizer | undefined): Steps<F
     yield
     if (viewer && !seesService(viewer, name)) continue
     const statuses = new Set<string>()
+    let isWhole = true
     for (const instance of state.instances(name).run().value) {
       if (!viewer || visibleInstances.isShown(instance, viewer)) statuses.add(statusOf(instance.checks))
+      else isWhole = false
       yield
     }
-    const isDown = statuses.has('critical') && !statuses.has('passing') && !statuses.has('warning')
+    const isDown = isWhole && statuses.has('critical') && !statuses.has('passing') && !statuses.has('warning')
     const otherwise = statuses.values().some(isFailing) ? 'degraded' : 'passing'
     if (statuses.size > 0) services.push({ name, state: isDown ? 'down' : otherwise, isDown })
   }

@@ -13,6 +13,7 @@ interface ImportSummary {
   readonly Name: string
   readonly Instances: Counts
   readonly Awaited?: boolean
+  readonly Hidden?: 'instances'
 }
 
 interface SharedName extends ImportSummary {
@@ -103,14 +104,20 @@ export class PeerSummaries {
   /** Leaves out services without a visible instance. */
   *#summarize(rows: readonly ImportedInstance[]): Steps<ImportSummary[]> {
     const services = new Map<string, ImportSummary>()
+    const hidden = new Set<string>()
     for (const { node, service, status } of rows) {
       yield
-      if (!this.#seesInstance({ node, service })) continue
+      if (!this.#seesInstance({ node, service })) {
+        hidden.add(foldCase(service.name))
+        continue
+      }
       const summary = services.get(foldCase(service.name)) ?? { Name: service.name, Instances: noCounts() }
       services.set(foldCase(service.name), summary)
       summary.Instances[status === 'none' ? 'passing' : status]++
     }
-    return [...services.values()]
+    return Array.from(services, ([name, each]) =>
+      hidden.has(name) ? { ...each, Hidden: 'instances' } : each,
+    )
   }
 
   *#imports(peering: Peering): Steps<readonly ImportSummary[]> {

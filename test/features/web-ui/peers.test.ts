@@ -71,7 +71,12 @@ test.for([
   [
     'oneNode',
     'totals',
-    [{ SharedNames: [{ LocalNodes: [] }], Totals: { Services: 1, Instances: counts(0, 0, 1) } }],
+    [
+      {
+        SharedNames: [{ LocalNodes: [], Hidden: 'instances' }],
+        Totals: { Services: 1, Instances: counts(0, 0, 1) },
+      },
+    ],
   ],
   ['operator', 'totals', [{ SharedNames: [], Totals: { Services: 0 } }, { Name: 'west' }]],
 ] as const)('the token %s sees only what it may read, with %j', async ([token, query, expected]) => {

@@ -2,6 +2,7 @@
 import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
 import { isProductionIn, namesIn, useNamespaces } from '../../data/namespaces.ts'
+import { request } from '../../data/request.ts'
 import { firstFew } from '../../history/names.tsx'
 import { NamespaceLabel } from '../../namespaces/label.tsx'
 import {
@@ -15,11 +16,10 @@ import {
 } from '../../parts/addresses.ts'
 import { matching, SearchField } from '../../parts/filters.tsx'
 import { say, sentence } from '../../parts/language.tsx'
-import { secret } from '../../parts/session.ts'
 import { inSlices, useTask } from '../../parts/task.ts'
 import { NameSelect } from '../name-select.tsx'
 import { HiddenKeys, Unfinished } from '../notices.tsx'
-import { Denied, readFolder, type Place } from '../requests.ts'
+import { Denied, readFolder, readRows, type Place } from '../requests.ts'
 import type { FolderProps } from '../tabs.tsx'
 import { columnsMax, columnsOf } from './columns.ts'
 import { rowsOf, type Column, type Row } from './rows.ts'
@@ -27,19 +27,37 @@ import { KeyTable } from './table.tsx'
 
 export function SideBySideTab({ folder }: FolderProps): ComponentChildren {
   const all = useNamespaces()
-  if (all.status === 'pending') return <Unfinished error={undefined} />
   const names = namesIn(all)
+  const { value: lacking } = useTask((signal) => lackingFolder(folder, names, signal), [names.join()])
+  if (all.status === 'pending' || !lacking) return <Unfinished error={undefined} />
   const production = names.filter((name) => isProductionIn(all, name))
-  const chosen = columnsOf(parameter('columns'), { names, production, open: shownNamespace() })
+  const chosen = columnsOf(parameter('columns'), { names, production, open: shownNamespace(), lacking })
   return (
     <>
       <div class="side-by-side-choices">
         <ColumnChoice names={names} chosen={chosen} />
-        {chosen.length > 1 && <CopyChoice key={chosen.join()} folder={folder} names={chosen} />}
+        {chosen.length > 1 && (
+          <CopyChoice key={chosen.join()} folder={folder} names={chosen} lacking={lacking} />
+        )}
       </div>
       <Result folder={folder} names={chosen} />
     </>
   )
+}
+
+async function lackingFolder(key: string, names: readonly string[], signal: AbortSignal): Promise<string[]> {
+  const listing = request('GET /v1/kv/{key}', {
+    path: { key },
+    query: { keys: true, separator: '/', stale: true },
+  })
+  const lacks = async (namespace: string): Promise<string[]> => {
+    const found = await readRows({ datacenter: otherDatacenter(), namespace }, listing, signal).catch(
+      () => undefined,
+    )
+    return found?.rows?.length ? [] : [namespace]
+  }
+  const asked = new Set([shownNamespace(), ...names.slice(0, columnsMax)])
+  return (await Promise.all([...asked].map(lacks))).flat()
 }
 
 function ColumnChoice({ names, chosen }: Record<'names' | 'chosen', readonly string[]>): ComponentChildren {
@@ -82,8 +100,9 @@ interface Props {
   readonly names: readonly string[]
 }
 
-function CopyChoice({ folder, names }: Props): ComponentChildren {
-  const [[source, target], setPair] = useState<[string, string]>([names[0] ?? '', names.at(-1) ?? ''])
+function CopyChoice({ folder, names, lacking }: Props & { lacking: readonly string[] }): ComponentChildren {
+  const first = names.slice(0, -1).find((name) => !lacking.includes(name)) ?? names[0]
+  const [[source, target], setPair] = useState<[string, string]>([first ?? '', names.at(-1) ?? ''])
   const comparison = withParameters(viewLink(`kv/${encodeKey(folder)}`, target), {
     view: 'compare',
     from: folder || '/',
@@ -140,10 +159,7 @@ function Result({ folder, names }: Props): ComponentChildren {
   const [round, setRound] = useState(0)
   // Not in the URL: many values are secrets, and a link must not put them on a shared screen.
   const [showsValues, setShowsValues] = useState(false)
-  const { value, error } = useTask(
-    (signal) => readTable({ folder, names }, signal),
-    [names.join(), round, secret()],
-  )
+  const { value, error } = useTask((signal) => readTable({ folder, names }, signal), [names.join(), round])
   const hidesEqual = parameter('equal') === 'hide'
   const found = matching(value?.rows ?? [], { textOf: ({ key }) => key.slice(folder.length) })
   const rows = hidesEqual ? found.filter(({ state }) => state !== 'equal') : found

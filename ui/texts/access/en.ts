@@ -39,6 +39,8 @@ export const texts = {
   templatedPolicy: 'Templated policy',
   unknownSecret: 'There is no token with this secret, or it has expired.',
   loginRejected: 'The agent rejected the login: “{reason}”.',
+  secretNotAscii:
+    'This is not a secret, because it has characters other than ASCII. Check the keyboard’s input method.',
   accessorId: 'Accessor ID',
   secretId: 'Secret ID',
   expires: 'Expires',
@@ -46,6 +48,7 @@ export const texts = {
   valid: 'Valid',
   inAllDatacenters: 'in all datacenters',
   inThisDatacenter: 'in this datacenter only',
+  onlyInDatacenters: 'Applies only in',
   recordChanged:
     'Not saved: somebody changed this while you were editing. Discard your edits to see their version, or save again to overwrite it.',
   recordWillBeDeleted: '{name} will be deleted, and its users lose the permissions that it grants.',
@@ -104,7 +107,7 @@ export const texts = {
   askForRule:
     'You are authenticated, but your account has no permissions in this cluster. Send this message to an administrator.',
   loginEnded:
-    'Your login has expired, so this page is out of date. Log in again; your unsaved edits are preserved.',
+    'Your token was deleted or has expired, so this page is out of date. Log in again; your unsaved edits are preserved.',
   loginRenewed: 'You are logged in again and can close this window',
   windowBlocked: 'The browser blocked the login window. Allow pop-ups for this page.',
   tokenNotDeleted: 'The token could not be deleted, so it stays valid until it expires: {reason}',

@@ -43,6 +43,7 @@ export const texts = {
   noResponseToChange:
     'The agent did not respond, so the change may or may not have been saved. Check before you try again.',
   changeRejected: 'The agent rejected the change: “{reason}”.',
+  waitingForAgent: 'Waiting for the agent to answer …',
 
   // Health
   passing: 'passing',
@@ -54,6 +55,7 @@ export const texts = {
   noChecks: 'no checks',
   everyInterval: 'every {interval}',
   healthyOf: '{healthy} of {count} healthy',
+  healthyOfVisible: '{healthy} of {count} visible healthy',
   hours: '{amount}h',
   minutes: '{amount}m',
   seconds: '{amount}s',
@@ -70,6 +72,8 @@ export const texts = {
 
   // Lists
   nothingVisible: 'There is nothing here that you have permission to see.',
+  countVisible: '{count} visible',
+  listMayLack: 'There may be more that you cannot see.',
   noMatch: 'No match for “{words}” among {count}.',
   showMore: 'Show more ({count} left)',
   noneWithStatus: 'No match for this status among {count}.',
@@ -99,6 +103,7 @@ export const texts = {
       'Protection against mass failure is on: {count} failing instances stay in DNS and ?passing for a limited time. Use maintenance mode to remove one.',
   },
   instancesHidden: 'No instances of {name} are visible. You may not have permission to see them.',
+  someInstancesHidden: 'You may not have permission to see all instances.',
   nodeHidden: 'Node {name} is not visible. You may not have permission to see it.',
   servicesHidden: 'No services are visible on this node. You may not have permission to see them.',
   tags: 'Tags',
@@ -125,6 +130,9 @@ export const texts = {
   maintenanceStarts:
     '{name} will receive no requests until you end maintenance. This does not count as a failure.',
   maintenanceEnds: '{name} will receive requests again if its other checks pass.',
+  stillInMaintenance: 'The override has ended, but {name} is still in maintenance.',
+  leavesNoHealthyVisible: 'This leaves {names} without a healthy instance that you can see.',
+  leavesNoHealthy: 'This leaves {names} without a healthy instance.',
   onItsHost:
     'Maintenance was started by the agent on {node}, and only that agent can end it. Run on that host:',
   reason: 'Reason',
@@ -138,6 +146,7 @@ export const texts = {
   endsAt: 'ends {time}',
   endsAfter: 'Duration',
   untilRemoved: 'until removed',
+  untilAsNow: 'unchanged: until {time}',
   removeOverride: 'Remove override',
   overrideEnds: '“{what}” will no longer apply to {name}.',
   absentOverrides: 'Overrides that wait for an instance or node',
@@ -321,6 +330,22 @@ export const texts = {
   locked: 'locked',
   countKeys: { one: '{count} key', other: '{count} keys' },
   changedAgo: 'changed {time} ago',
+  alsoPurge: 'Also erase the earlier values',
+  purgeMeans: 'For a secret. The deletion then cannot be undone.',
+  purge: 'Erase earlier values',
+  purgeQuestion: 'Erase the earlier values?',
+  valuesWillBePurged: 'All earlier values of {key} will be erased on every server.',
+  backupsKeepValues: 'Existing backups keep them.',
+  notPurged: 'The keys are deleted, but their earlier values may not be erased.',
+  folderHasHiddenKeys:
+    '{folder} may have keys that are hidden from you. Deleting a folder needs key:write on all of it.',
+  folderChanged: 'Nothing was deleted, because keys were written in this folder before you confirmed.',
+  folderWasEmptied: 'Its last keys were deleted {time}.',
+  viewOrUndo: 'View or undo that change',
+  versionsNeedWrite: 'Earlier values need key:write, because they may be secrets.',
+  discardQuestion: 'Discard your changes?',
+  draftWillBeLost: 'Your unsaved changes to {key} will be lost.',
+  saveInvalidQuestion: 'Save despite the error?',
 
   // Access control
   logIn: 'Log in',

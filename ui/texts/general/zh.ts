@@ -38,6 +38,7 @@ export const texts: Translation<typeof english> = {
   unprintableName: '名称包含不可打印字符；设置 disable_http_unprintable_char_filter 后，Agent 才会接受',
   noResponseToChange: 'Agent 没有响应，无法确定修改是否已保存。重试前请先检查。',
   changeRejected: 'Agent 拒绝了这次修改：“{reason}”。',
+  waitingForAgent: '正在等待 Agent 响应…',
 
   // Health
   passing: '正常',
@@ -49,6 +50,7 @@ export const texts: Translation<typeof english> = {
   noChecks: '无健康检查',
   everyInterval: '每 {interval}',
   healthyOf: '{healthy}/{count} 个实例正常',
+  healthyOfVisible: '可见的 {count} 个中 {healthy} 个健康',
   hours: '{amount} 小时',
   minutes: '{amount} 分',
   seconds: '{amount} 秒',
@@ -65,6 +67,8 @@ export const texts: Translation<typeof english> = {
 
   // Lists
   nothingVisible: '没有您可以查看的内容。',
+  countVisible: '{count} 个可见',
+  listMayLack: '可能还有您无权查看的内容。',
   noMatch: '共 {count} 项，没有与“{words}”匹配的内容。',
   showMore: '显示更多（还有 {count} 项）',
   noneWithStatus: '共 {count} 项，没有处于此状态的内容。',
@@ -91,6 +95,7 @@ export const texts: Translation<typeof english> = {
   protectionNotice:
     '已触发大面积故障保护：{count} 个故障实例在限定时间内仍保留在 DNS 和 ?passing 的结果中。开启维护模式可将实例移出。',
   instancesHidden: '没有您可以查看的 {name} 实例。可能存在您无权查看的实例。',
+  someInstancesHidden: '您可能无权查看全部实例。',
   nodeHidden: '没有您可以查看的节点 {name}。您可能无权查看该节点。',
   servicesHidden: '该节点上没有您可以查看的服务。可能存在您无权查看的服务。',
   tags: '标签',
@@ -116,6 +121,9 @@ export const texts: Translation<typeof english> = {
   endMaintenance: '退出维护模式',
   maintenanceStarts: '在您结束维护之前，{name} 不再接收请求。这不算作故障。',
   maintenanceEnds: '如果其他健康检查均已通过，{name} 将重新接收请求。',
+  stillInMaintenance: '覆盖已结束，但 {name} 仍处于维护中。',
+  leavesNoHealthyVisible: '此操作后，{names} 将没有您可见的健康实例。',
+  leavesNoHealthy: '此操作后，{names} 将没有健康的实例。',
   onItsHost: '此维护由 {node} 上的 Agent 开启，只有它可以结束。请在该主机上运行：',
   reason: '原因',
   noMaintenanceReason: '未填写原因。',
@@ -128,6 +136,7 @@ export const texts: Translation<typeof english> = {
   endsAt: '{time} 到期',
   endsAfter: '有效期',
   untilRemoved: '直到被移除',
+  untilAsNow: '不变：至{time}',
   removeOverride: '移除覆盖',
   overrideEnds: '“{what}”将不再作用于 {name}。',
   absentOverrides: '等待实例或节点的覆盖',
@@ -297,6 +306,21 @@ export const texts: Translation<typeof english> = {
   locked: '已锁定',
   countKeys: '{count} 个键',
   changedAgo: '{time}前修改',
+  alsoPurge: '同时清除历史值',
+  purgeMeans: '适用于误写的机密。清除后将无法撤销删除。',
+  purge: '清除历史值',
+  purgeQuestion: '清除历史值？',
+  valuesWillBePurged: '{key} 的所有历史值将从每个 Server 节点上清除。',
+  backupsKeepValues: '已有的备份仍会保留这些值。',
+  notPurged: '键已删除，但其历史值可能尚未清除。',
+  folderHasHiddenKeys: '{folder} 中可能有您不可见的键。删除文件夹需要对其全部内容拥有 key:write 权限。',
+  folderChanged: '未删除任何内容：在您确认之前，此文件夹中有键被写入。',
+  folderWasEmptied: '其中最后的键已于{time}删除。',
+  viewOrUndo: '查看或撤销该变更',
+  versionsNeedWrite: '历史值可能含有机密，查看它们需要 key:write 权限。',
+  discardQuestion: '放弃修改？',
+  draftWillBeLost: '您对 {key} 所做的未保存修改将会丢失。',
+  saveInvalidQuestion: '忽略错误并保存？',
 
   // Access control
   logIn: '登录',

@@ -21,6 +21,7 @@ export const texts = {
   affectedNames: 'Affected: {names}',
   alsoAffected: 'Also affected: {names}',
   justBefore: 'Just before, at {time}: {change}',
+  keysBeginLater: 'The history of keys begins {time}, so it may lack the cause.',
   mayBeSymptom: 'Only a symptom if a session or an expiry deleted it',
   calledInMaintenance: 'Other services call it, but all its instances are in maintenance',
   calledWithoutInstance: 'Other services call it, but it has no usable instance',

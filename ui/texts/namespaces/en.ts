@@ -36,10 +36,13 @@ export const texts = {
     'A namespace has its own services, keys and locks, so that dev and prod can use the same names in one cluster.',
   noFailuresSeen: 'No failures seen',
   healthUnknown: 'Health unknown',
+  namespacePartlyHidden: 'Health partly hidden',
   sizeOfLimit: '{size} of {limit}',
   newNamespace: 'New namespace',
   editNamespace: 'Edit namespace {name}',
   namespaceExists: '{name} already exists. Choose another name.',
+  namespaceChanged:
+    'Not saved, because somebody changed {name} while you were editing. Open it again to see the new values.',
   namespaceNameRule: 'Use up to 63 lower-case letters, digits and inner dashes.',
   namespaceLimit: 'Size limit in MiB',
   quarterOfQuota: 'A quarter of the quota',
@@ -52,6 +55,11 @@ export const texts = {
     'This deletes {contents}, and the history. Programs that use the namespace will get errors.',
   namespaceIsEmpty:
     'It has no instances, keys or sessions. Its history, nodes and prepared queries are deleted with it.',
+  namespaceHasTakers: {
+    one: '{names} takes services from this namespace, and will lose them.',
+    other: '{names} take services from this namespace, and will lose them.',
+  },
+  namespaceLosesShares: 'Its shares and peerings with {names} end.',
   typeNamespace: 'Type {name} to confirm',
   sourceNamespace: 'Source namespace',
   entryOfOtherNamespace: '{key} names the namespace {found}; import the file there, or remove “namespace”',
@@ -73,6 +81,7 @@ export const texts = {
     'The health of {name} is unknown. Seeing it takes service:read and node:read in that namespace.',
   emptyWithoutRights: 'Your token can read nothing in {name}, so it looks empty whatever it contains.',
   copyIntoProduction: '{name} is production. Check each value, and select only the keys that belong there.',
+  importIntoProduction: '{name} is production. Check that each value belongs there.',
   copyKeysTo: { one: 'Copy {count} key to {name}', other: 'Copy {count} keys to {name}' },
   sideBySide: 'Side by side',
   addColumn: 'Add a namespace',

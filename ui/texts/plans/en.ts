@@ -24,6 +24,8 @@ export const texts = {
     'Older changes may be missing, because the servers keep a limited number of versions. A deletion of more than {max} keys is never listed.',
   changesDenied:
     'To see and undo changes, you need permission to read the whole folder. Open a subfolder, or the versions of a key.',
+  changeDenied:
+    'Seeing or undoing a change needs key:write on its keys, because earlier values may be secrets.',
   changeNotKept: 'The servers have no change {index} in this folder. They keep a limited number of versions.',
   changeUnproven:
     'This change may have written more keys, whose versions are no longer kept. Only the keys shown can be undone.',

@@ -24,6 +24,7 @@ export const texts: Translation<typeof english> = {
   noChangesKept: 'Server 节点没有保留此文件夹的变更。',
   changesAreLimited: 'Server 节点保留的版本数量有限，较早的变更可能缺失。超过 {max} 个键的删除不会列出。',
   changesDenied: '查看和撤销变更需要整个文件夹的读取权限。请打开子文件夹，或查看单个键的版本历史。',
+  changeDenied: '历史值可能含有机密，查看或撤销变更需要对其中的键拥有 key:write 权限。',
   changeNotKept: 'Server 节点上没有此文件夹的变更 {index}。保留的版本数量有限。',
   changeUnproven: '此变更可能还写入了其他键，但其版本已不再保留。只能撤销这里显示的键。',
   changeReachesOutside: '此变更还写入了其他文件夹中的键，而您无权读取整个上级文件夹。只能撤销这里显示的键。',
