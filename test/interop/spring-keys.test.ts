@@ -133,7 +133,8 @@ test(
       const { code, stderr } = await kvSync('-spring', '-strict', folder, prefix)
       // These are refused even without -strict, so there are no keys to compare.
       if (stderr.includes('overrides an earlier document')) continue
-      if (code !== 0) expect(await kvSync('-spring', '-allow=other-rank', folder, prefix)).toMatchObject({ code: 0 })
+      if (code !== 0)
+        expect(await kvSync('-spring', '-allow=other-rank', folder, prefix)).toMatchObject({ code: 0 })
       synced.push({ seed, folder, prefix, stderr, isAccepted: code === 0 })
     }
     const loaded = await loadedWith(

@@ -31,8 +31,9 @@ export class ImpatientWriters {
       const reply = await host.ask(`PUT /v1/kv/${key}`, { body: String(value), token, timeoutMs })
       // A new process knows nothing of the writes of the last one.
       if (host.startedMs >= beganMs) return
-      if (reply.status === 200)
-        return void (value > 1 && this.#ended.push({ key, host, beganMs, last: value }))
+      if (reply.status !== 200) continue
+      if (value > 1) this.#ended.push({ key, host, beganMs, last: value })
+      return
     }
   }
 

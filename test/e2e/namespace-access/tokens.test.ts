@@ -178,7 +178,9 @@ describe('the policies of the manual', () => {
       Name: 'web',
       Check: { TTL: '1h', Status: 'passing' },
     })
-    onTestFinished(async () => void (await must(server, 'PUT /ns/prod/v1/agent/service/deregister/web')))
+    onTestFinished(async () => {
+      await must(server, 'PUT /ns/prod/v1/agent/service/deregister/web')
+    })
     await eventually('it is listed', async () =>
       (await must(server, 'GET /ns/prod/v1/health/checks/web')).includes('passing'),
     )
