@@ -48,11 +48,7 @@ export type Guard = (caller: Caller) => ApiReply | undefined
 /** Undefined if nothing is forbidden. */
 export function guard({ blockedPaths, writersFrom }: HttpRules): Guard | undefined {
   if (blockedPaths.length === 0 && writersFrom.length === 0) return undefined
-  const writers = new BlockList()
-  for (const network of writersFrom) {
-    const [ip = '', bits] = network.split('/')
-    writers.addSubnet(ip, Number(bits), familyOf(ip))
-  }
+  const writers = listOf(writersFrom)
   // Access to a Unix domain socket is controlled by its file permissions.
   const mayWrite = (from: string | undefined): boolean =>
     writersFrom.length === 0 || from === undefined || writers.check(from, familyOf(from))
@@ -66,6 +62,22 @@ export function guard({ blockedPaths, writersFrom }: HttpRules): Guard | undefin
     if (!isWriteMethod(method) || mayWrite(from)) return undefined
     return blocked('Access is restricted')
   }
+}
+
+/**
+ * Where `0.0.0.0` also answers on `::1`, a program that calls `localhost` may arrive from either loopback
+ * address. It does not choose, so the right to write from `127.0.0.1` covers both.
+ */
+export const withIpv6Loopback = (writersFrom: readonly string[]): readonly string[] =>
+  listOf(writersFrom).check('127.0.0.1') ? [...writersFrom, '::1/128'] : writersFrom
+
+function listOf(networks: readonly string[]): BlockList {
+  const list = new BlockList()
+  for (const network of networks) {
+    const [ip = '', bits] = network.split('/')
+    list.addSubnet(ip, Number(bits), familyOf(ip))
+  }
+  return list
 }
 
 const blocked = (reason: string): ApiReply => errorReply(failure('api.blocked', { reason }))

@@ -1,13 +1,14 @@
 /** Starts a listener on every address and socket that the configuration names. */
 import type { Socket } from 'node:net'
 import type { ClientConnections } from '../../base/net/client-connections.ts'
-import { alsoOnIpv6Loopback } from '../../base/net/ipv6-loopback.ts'
+import { alsoOnIpv6Loopback, includesIpv6Loopback } from '../../base/net/ipv6-loopback.ts'
 import { listenerRemedy } from '../../base/net/listener-remedy.ts'
 import { listenerPort, type PortRule } from '../../base/rules/namespace.ts'
 import type { Shutdown } from '../../base/shutdown.ts'
 import type { AgentConfig } from '../../config/config.ts'
 import type { Tools } from '../../ports/tools.ts'
 import type { RouteTable } from '../routing/route-table.ts'
+import { withIpv6Loopback } from './http-rules.ts'
 import type { ListenAddress } from './listen-address.ts'
 import { startListener, type Listener, type ListenerParts, type ListenerSettings } from './listener.ts'
 import type { LeaseSource } from './threads/leases.ts'
@@ -44,7 +45,6 @@ export async function startListeners(parts: Parts, config: Settings, shutdown: S
     ordinaryBodyBytesMax: limits.requestBodyBytesMax,
   }
   const tls = { source: parts.tls, handshakeMs: limits.httpsHandshakeMs, log: log.child({ area: 'tls' }) }
-  const rules = { ...http, defaultPolicy: config.acl.defaultPolicy }
   // Threads count and hand over connections with one request at a time.
   const offersHttp2 = http.isHttp2Enabled && !(config.server && http.threads > 0)
   const places: readonly Place[] = [
@@ -61,6 +61,11 @@ export async function startListeners(parts: Parts, config: Settings, shutdown: S
         ...(protocol === 'https' && { tls, offersHttp2 }),
       })),
   ]
+  const addresses = places.filter((place) => 'host' in place)
+  const writersFrom = addresses.some(includesIpv6Loopback)
+    ? withIpv6Loopback(http.writersFrom)
+    : http.writersFrom
+  const rules = { ...http, writersFrom, defaultPolicy: config.acl.defaultPolicy }
   const listeners: Listener[] = []
   const threadSettings = {
     count: http.threads,
@@ -85,11 +90,7 @@ export async function startListeners(parts: Parts, config: Settings, shutdown: S
     listeners.push(await startListener({ handler: own, routes, audit, ...(ui && { ui }) }, settings))
   }
   for (const place of places) await open(place)
-  await alsoOnIpv6Loopback(
-    places.filter((place) => 'host' in place),
-    open,
-    log,
-  )
+  await alsoOnIpv6Loopback(addresses, open, log)
 }
 
 async function startThreads(

@@ -7,6 +7,8 @@ import { formatAddress, type Address } from './address.ts'
 
 const host = '::1'
 
+export const includesIpv6Loopback = (place: Address): boolean => place.host === '0.0.0.0'
+
 /** Call after opening `places`. A host may lack IPv6, and nobody has asked for `::1`, so a failure stops nothing. */
 export async function alsoOnIpv6Loopback<Place extends Address>(
   places: readonly Place[],
@@ -15,7 +17,7 @@ export async function alsoOnIpv6Loopback<Place extends Address>(
 ): Promise<void> {
   const isListed = ({ port }: Address): boolean =>
     places.some((each) => each.host === host && each.port === port)
-  for (const place of places.filter((each) => each.host === '0.0.0.0' && !isListed(each))) {
+  for (const place of places.filter((each) => includesIpv6Loopback(each) && !isListed(each))) {
     const twin = { ...place, host }
     await open(twin).catch(({ message }: Error) =>
       log.info(`only IPv4 reaches ${formatAddress(place)}`, { reason: message }),

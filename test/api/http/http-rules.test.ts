@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { afterAll, afterEach, describe, expect, test } from 'vitest'
 import type { ApiReply } from '../../../src/ports/request.ts'
 import { ApiClient } from '../../../src/api/client/client.ts'
-import { defaultRules, type HttpRules } from '../../../src/api/http/http-rules.ts'
+import { defaultRules, withIpv6Loopback, type HttpRules } from '../../../src/api/http/http-rules.ts'
 import { loadUiFiles, startListener, type Listener, type ListenerSettings } from '../../../src/api/index.ts'
 import { routes } from '../../support/routes.ts'
 
@@ -69,6 +69,18 @@ test('only the configured networks can write; all can read', async () => {
   expect((await elsewhere.request('GET', '/v1/kv/a')).status).toBe(200)
   const here = await ruled({ writersFrom: ['10.0.0.0/8', '127.0.0.0/8'] })
   expect((await here.request('PUT', '/v1/kv/a')).status).toBe(200)
+})
+
+test.each([
+  [['127.0.0.0/8'], ['127.0.0.0/8', '::1/128']],
+  [['0.0.0.0/0'], ['0.0.0.0/0', '::1/128']],
+  [
+    ['10.0.0.0/8', '127.0.0.2/32'],
+    ['10.0.0.0/8', '127.0.0.2/32'],
+  ],
+  [[], []],
+])('with a listener on 0.0.0.0, the writers %j are %j', (configured, expected) => {
+  expect(withIpv6Loopback(configured)).toEqual(expected)
 })
 
 test('every answer has the headers of the operator, and keeps its own', async () => {

@@ -24,6 +24,7 @@ beforeAll(async () => {
     bootstrap_expect: 1,
     client_addr: '0.0.0.0',
     addresses: { http: `0.0.0.0 unix://${host.folder}/http.sock` },
+    http_config: { allow_write_http_from: ['127.0.0.0/8'] },
     ports: { https: 8501, grpc: 8502 },
   })
   host.boot()
@@ -46,6 +47,12 @@ test('0.0.0.0 includes ::1, and no other IPv6 address', async () => {
   expect(places.toSorted()).toEqual([...ports, 'udp [::1]:8600'])
   expect(await host.run(`${curl} http://[::1]:8500/v1/kv/k?raw`)).toBe('v')
   await eventually('DNS answers', async () => (await host.dig('server.node.consul', '::1')) === host.address)
+})
+
+test('the right to write from 127.0.0.1 covers ::1, and no other address', async () => {
+  const put = (ip: string): Promise<string> => host.run(`${curl} -X PUT -d v http://${ip}:8500/v1/kv/k`)
+  expect((await put('[::1]')).trim()).toBe('true')
+  expect(await put(host.address)).toBe('Access is restricted')
 })
 
 test.each([
