@@ -1617,6 +1617,8 @@ export interface Endpoints {
     query: {
       /** Uses the WAN pool, which connects the servers of all datacenters. Only on a server. */
       wan?: '1'
+      /** A client agent moves to that cluster even while its own servers run. */
+      move?: true
     }
     body: undefined
     response: undefined
@@ -1739,6 +1741,49 @@ export interface Endpoints {
       /** Always `true`. */
       Success: boolean
     }
+  }
+  /** List the adopted clusters */
+  'GET /v1/operator/adoptions': {
+    path: Record<string, never>
+    query: {
+      dc?: string
+      index?: number
+      wait?: string
+      stale?: true
+      max_stale?: string
+      cached?: true
+      consistent?: true
+      leader?: true
+    }
+    body: undefined
+    /** Sorted by ID. */
+    response: Adoption[]
+  }
+  /** Adopt another cluster's client agents */
+  'PUT /v1/operator/adoption/{cluster}': {
+    path: {
+      /** The other cluster's ID, or its first eight characters. */
+      cluster: string
+    }
+    query: {
+      dc?: string
+    }
+    body: undefined
+    /** Always `true`. */
+    response: boolean
+  }
+  /** End an adoption */
+  'DELETE /v1/operator/adoption/{cluster}': {
+    path: {
+      /** The other cluster's ID, or its first eight characters. */
+      cluster: string
+    }
+    query: {
+      dc?: string
+    }
+    body: undefined
+    /** `false` if there was none. */
+    response: boolean
   }
   /** Read autopilot's settings */
   'GET /v1/operator/autopilot/configuration': {
@@ -6822,6 +6867,20 @@ export interface NamespaceInput {
   MaxBytes?: number
   /** It cannot be deleted, and the web UI marks it. Responses omit `false`. */
   Production?: boolean
+}
+
+/** The permission for another cluster's client agents to move here. */
+export interface Adoption {
+  /** The first eight characters of that cluster's ID. */
+  Cluster: string
+  /** When it began. */
+  SetAt?: string
+  /** When it ends. */
+  ExpiresAt?: string
+  /** The index of the write that created it. */
+  CreateIndex: number
+  /** The index of its last change. */
+  ModifyIndex: number
 }
 
 /** How the leader manages the servers. */

@@ -11,7 +11,7 @@ import { origin } from '../../src/gossip/core/vivaldi.ts'
 import {
   lanTiming,
   type GossipPool,
-  type JoinAnswer,
+  type JoinRules,
   type MemberEvent,
   type PoolMember,
   type PoolParts,
@@ -124,11 +124,15 @@ class LightPool {
     report({ kind: 'tags', number: this.#number, tags })
   }
 
-  async join(hosts: readonly string[], onAnswer?: (answer: JoinAnswer) => void): Promise<number> {
+  async join(hosts: readonly string[], rules?: JoinRules): Promise<number> {
     const joinOne = async (host: string): Promise<boolean> => {
       if (!(await gossip.join(this.#number, host, this.isJoined)) || this.#isStopped) return false
       const members = gossip.reals.filter(({ status }) => status === 'alive')
-      onAnswer?.({ from: { host, port: this.#self.port }, members, isFromSavedMember: false })
+      const from = { host, port: this.#self.port }
+      rules?.judge?.(
+        [{ from, members, isAnswer: true, isJoin: true, isNamed: true, mark: '', nowMs: 0 }],
+        true,
+      )
       this.isJoined = true
       this.learnReals()
       return true

@@ -1,4 +1,5 @@
 /** Starts the agent's host-level work: local services and checks, its network coordinate, and events. */
+import type { Listeners } from '../base/listeners.ts'
 import { definitionsIn } from '../config/definitions.ts'
 import type { Shutdown } from '../base/shutdown.ts'
 import { currentBoot } from '../base/system/boot.ts'
@@ -34,6 +35,8 @@ export interface HostParts {
   readonly server: Pick<OwnServer, 'onNewLeader'> | undefined
   /** Gets all other namespaces in which the leader has this node. */
   readonly onListedIn?: (namespaces: readonly string[]) => void
+  /** Notified when the agent has moved to another cluster. */
+  readonly moves: Pick<Listeners, 'add'>
   readonly onSyncRequestIn?: (namespace: string) => void
 }
 
@@ -114,10 +117,10 @@ function syncWithNewServers(
 }
 
 /** Commands in events only run if the configuration allows it. */
-function receiveEvents(local: LocalServices, { config, tools, pool, catalog }: HostParts): EventFeed {
+function receiveEvents(local: LocalServices, { config, tools, pool, catalog, moves }: HostParts): EventFeed {
   const { clock, log, metrics } = tools
   measureEvents(metrics, pool)
   const execution = { api: catalog, nodeName: config.nodeName, clock, log: log.child({ area: 'exec' }) }
   const execute = (order: Buffer): void => void executeOrder(order, execution)
-  return followEvents({ pool, local, log, execute: config.remoteExec ? execute : undefined })
+  return followEvents({ pool, local, log, moves, execute: config.remoteExec ? execute : undefined })
 }

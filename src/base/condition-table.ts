@@ -60,8 +60,8 @@ export const conditionTable = {
     { followsOutage: true },
   ),
   'cluster-unreachable': action(
-    "The client agent's servers are gone. It avoids a cluster, or a copy of its server, that has run beside them",
-    'Start its servers, or [move it](reference/recovery.md#which-cluster-a-client-agent-uses): correct `retry_join` or delete `serf/cluster.json`, and restart it',
+    "The client agent's servers are gone, and it does not follow another cluster or a copy of its server. Or a new agent's join addresses lead to several clusters",
+    'Start its servers, or [move it](recovery.md#move-client-agents-to-another-cluster) with the command in the message',
     { followsOutage: true },
   ),
   'forwarding-fails': action(
@@ -240,7 +240,11 @@ export const conditionTable = {
   ),
   'two-clusters': action(
     "A server in this datacenter has another cluster's data. Both keep serving, unless one is a member of the other that has lost its data. On a client agent: its new `retry_join` leads to another cluster than the one that it uses",
-    '[Separate the clusters, or stop the wrong one](recovery.md#two-clusters). Keep all data directories. On a client agent, correct `retry_join`, or run `proconsul leave` and start it again',
+    '[Correct the join addresses, or stop the wrong cluster](recovery.md#two-clusters). Keep all data directories. On a client agent, correct `retry_join`, or run `proconsul join -move`',
+  ),
+  'agents-waiting': action(
+    'Client agents of another cluster have lost their servers, and ask this server to join',
+    'If this cluster replaces theirs, [adopt them](recovery.md#move-client-agents-to-another-cluster). Otherwise start their servers, and correct their `retry_join`',
   ),
   'cluster-changed': action(
     "Within the last hour, the client agent has moved to another cluster. Its applications now use that cluster's data",

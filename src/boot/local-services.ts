@@ -107,6 +107,7 @@ async function loadNamespaces(
       processSecret: network.processSecret,
       certificates: network.certificates,
       pool: gossip.pools.lan,
+      moves: network.belonging.moves,
       server: role.server,
       tokens,
       catalog: withAgentToken(role.handler),

@@ -3,6 +3,7 @@ import { namespaces } from './namespaces/feature.ts'
 import { coreMetrics, type AllMetrics } from '../base/metrics.ts'
 import { schemaOf } from '../config/settings.ts'
 import { acl } from './acl/feature.ts'
+import { adoptions } from './adoptions/feature.ts'
 import { cache } from './cache/feature.ts'
 import { catalogMetrics } from './catalog-metrics/feature.ts'
 import { clusterServices } from './cluster-services/feature.ts'
@@ -35,6 +36,7 @@ export const features: readonly Feature[] = [
   docker,
   kubernetes,
   peering,
+  adoptions,
   ...mesh,
 ]
 

@@ -65,6 +65,8 @@ export interface Peer {
   readonly address: string
   /** The peer is a Consul agent. */
   readonly isLegacy: boolean
+  /** The ID of the cluster that a client agent belongs to. */
+  readonly expectedCluster?: string | undefined
   /** The peer keeps following the result until the request is cancelled. */
   readonly isSubscribed?: boolean
   /** Undefined unless the peer has presented a valid certificate. */

@@ -37,6 +37,7 @@ export async function openGroup(parts: RaftNodeParts, shutdown: Shutdown): Promi
     servers,
     nodeName: config.nodeName,
     clock,
+    log,
     address,
     foundsAlone: config.bootstrapExpect === 1,
     nodeId: parts.nodeId,

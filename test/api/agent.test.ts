@@ -48,7 +48,7 @@ function membershipOf(only: Member, pool: string): Membership {
     async join([address = '']) {
       if (address === 'nobody') throw new Error('no answer from nobody')
       orders.push(`${pool}join ${address}`)
-      return 1
+      return undefined
     },
     async forceLeave(name, prune) {
       if (name !== only.name) throw failure('gossip.unknown-member', { name })

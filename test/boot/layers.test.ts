@@ -65,7 +65,7 @@ test('a server limits only requests for its own datacenter, before they wait for
     toOtherDatacenter: named('datacenter'),
   }
   expect((await ask(serverLayers(layers, echo('api')), 'GET /v1/kv/a')).text).toBe(
-    'order datacenter rates cluster caught-up leader once api',
+    'order cluster datacenter rates caught-up leader once api',
   )
 })
 

@@ -50,7 +50,7 @@ export const mutations: Readonly<Record<string, Mutation>> = {
   },
   'server-yields-without-proof': {
     file: 'src/server/raft-group/agreement/cluster-check.ts',
-    find: `living.some(({ cluster }) => cluster === this.#former)`,
+    find: `led.some(({ server }) => server.cluster === this.#former)`,
     replace: `this.#foreignServers.size > 0`,
     effect: 'A single server stops serving when it hears of another cluster.',
   },
@@ -60,17 +60,11 @@ export const mutations: Readonly<Record<string, Mutation>> = {
     replace: `node !== nodeName &&`,
     effect: 'A first server that has lost its data serves an empty cluster beside the real one.',
   },
-  'client-ignores-coexistence': {
-    file: 'src/agent/client/cluster/choice.ts',
-    find: `[...this.#facts.bans, key]`,
-    replace: `[]`,
-    effect: 'In a merged gossip pool, a client agent uses the other cluster once its servers are down.',
-  },
-  'leader-registers-other-cluster': {
-    file: 'src/server/tasks.ts',
-    find: `withOwnMembers(pool, agreement)`,
-    replace: `pool`,
-    effect: 'In a merged gossip pool, the catalog lists the hosts of the other cluster.',
+  'gossip-admits-other-cluster': {
+    file: 'src/agent/membership/belonging/gates.ts',
+    find: `return mark === '' || mark`,
+    replace: `return true || mark`,
+    effect: 'After an address is reused, the catalog lists the hosts of another cluster.',
   },
   'restored-lock-never-released': {
     file: 'src/state/tables/kv-table.ts',

@@ -1,6 +1,6 @@
 import { lastRelease } from './host/world.ts'
-import { clusterChoice } from './procedures/cluster-choice.ts'
+import { identityCases } from './procedures/identity/cases.ts'
 import { serverChanges } from './procedures/servers.ts'
 import { testProcedures } from './procedures/site.ts'
 
-testProcedures({ ...clusterChoice, ...serverChanges }, [1], ['current', lastRelease])
+testProcedures({ ...identityCases, ...serverChanges }, [1], ['current', lastRelease])

@@ -3,7 +3,7 @@ import { X509Certificate } from 'node:crypto'
 import { existsSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
-import { readChoice } from '../../src/agent/client/cluster/choice-file.ts'
+import { openHomeFile } from '../../src/agent/membership/belonging/home-file.ts'
 import { RegistrationFiles } from '../../src/agent/local/files/registration-files.ts'
 import { newestLevel } from '../../src/base/format-level.ts'
 import { silentLogger } from '../../src/base/logger.ts'
@@ -390,10 +390,14 @@ describe.each(releasesSince('0.7.0'))('the data of %s', (release) => {
   })
 
   test('has the cluster that a client uses', () => {
-    const file = join(unpack(release, 'cached'), 'serf/cluster.json')
-    const { cluster, joining } = JSON.parse(readFileSync(file, 'utf8')) as Record<string, string>
+    const dataDir = unpack(release, 'cached')
+    const { cluster } = JSON.parse(readFileSync(join(dataDir, 'serf/cluster.json'), 'utf8')) as Record<
+      string,
+      string
+    >
     expect(cluster).toMatch(/./)
-    expect(readChoice(file)).toMatchObject({ cluster, joining })
+    const { loaded } = openHomeFile({ dataDir, retryJoin: [] } as never, 'node', silentLogger)
+    expect(loaded).toMatchObject({ cluster })
   })
 })
 

@@ -67,6 +67,7 @@ const commands: Readonly<Record<Command['type'], number>> = {
   'change-imports': 201,
   'sweep-imports': 202,
   'change claim of exports': 203,
+  'change adoption': 210,
 }
 
 test.each(Object.entries(commands))('the number of the command %s never changes: %i', (type, number) => {
@@ -156,6 +157,7 @@ test('the numbers of snapshot record kinds never change', () => {
     ['peering', 200],
     ['imported instance', 201],
     ['claim of exports', 203],
+    ['adoption', 210],
   ])
 })
 

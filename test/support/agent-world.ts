@@ -82,7 +82,7 @@ export async function guardedWorld({
   }
   const membership = {
     members: () => members,
-    join: async () => 1,
+    join: async () => undefined,
     untilWhole: () => Promise.resolve(),
     forceLeave: done,
   }

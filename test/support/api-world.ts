@@ -31,6 +31,7 @@ import { exportHandlers } from '../../src/features/peering/server.ts'
 import { meshGatewayHandlers } from '../../src/features/mesh/mesh-gateways/server.ts'
 import { notificationHandlers } from '../../src/features/notifications/server.ts'
 import { webUiHandlers } from '../../src/features/web-ui/server.ts'
+import { adoptionHandlers } from '../../src/features/adoptions/server.ts'
 import { overrideHandlers } from '../../src/features/overrides/server.ts'
 import * as peeringHandlers from '../../src/features/peering/api/handlers.ts'
 import type { Hub } from '../../src/features/peering/link/hub.ts'
@@ -144,6 +145,7 @@ export function registryWorld(
           peersOf: () => [],
         }),
       overrideHandlers,
+      adoptionHandlers,
       peerReadHandlers(registry.namespaces),
       peeringWithoutLinks,
       historyHandlers,

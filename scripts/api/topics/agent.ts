@@ -147,7 +147,9 @@ export const agent: Topic = {
       parameters: {
         address: 'Any member, as `host` or `host:port`. The usual port is 8301, and 8302 for the WAN.',
         ...wan,
+        'move?': present('A client agent moves to that cluster even while its own servers run.'),
       },
+      headers: { 'X-Proconsul-Moved-From': 'The cluster that the agent has left, if any.' },
     }),
     operation('leave', 'PUT /v1/agent/leave', 'Leave the cluster and stop', {
       parameters: { 'force?': present('A server leaves even if that endangers the quorum.') },

@@ -1,5 +1,6 @@
+import { adoption as adoptionRecord } from '../../../src/features/adoptions/table.ts'
 import { autopilot as record } from '../../../src/records/autopilot.ts'
-import { exchanged } from '../from-record.ts'
+import { exchanged, returned } from '../from-record.ts'
 import { done, json, operation, present, readFacts, type Topic } from '../operation.ts'
 import {
   about,
@@ -18,6 +19,18 @@ import {
   texts,
   time,
 } from '../schema.ts'
+
+const adoptedCluster = "The other cluster's ID, or its first eight characters."
+const adoption = returned(
+  'Adoption',
+  "The permission for another cluster's client agents to move here.",
+  adoptionRecord,
+  {
+    Cluster: "The first eight characters of that cluster's ID.",
+    SetAt: 'When it began.',
+    ExpiresAt: 'When it ends.',
+  },
+)
 
 const noEffect = 'Stored, without effect.'
 const autopilot = exchanged('AutopilotConfiguration', 'How the leader manages the servers.', record, {
@@ -135,6 +148,20 @@ export const operator: Topic = {
     operation('transferLeader', 'POST /v1/operator/raft/transfer-leader', 'Transfer leadership', {
       parameters: { 'id?': "The next leader's ID. By default, the leader chooses." },
       returns: object({ Success: done }, 'Leadership has moved.'),
+    }),
+    operation('listAdoptions', 'GET /v1/operator/adoptions', 'List the adopted clusters', {
+      read: 'blocking',
+      returns: list(adoption, 'Sorted by ID.'),
+    }),
+    operation('adopt', 'PUT /v1/operator/adoption/{cluster}', "Adopt another cluster's client agents", {
+      details:
+        'For 24 hours, they [move here](../recovery.md#move-client-agents-to-another-cluster) once they have lost their servers.',
+      parameters: { cluster: adoptedCluster },
+      returns: done,
+    }),
+    operation('endAdoption', 'DELETE /v1/operator/adoption/{cluster}', 'End an adoption', {
+      parameters: { cluster: adoptedCluster },
+      returns: flag('`false` if there was none.'),
     }),
     operation(
       'readAutopilotConfiguration',

@@ -64,8 +64,12 @@ export class Agent extends Endpoints {
     return this.read(path`/v1/agent/members`, { ...options, query: { wan, ...options.query } })
   }
 
-  join(address: string, { wan = false, ...options }: RequestOptions & Members = {}): Promise<void> {
-    return this.write('PUT', path`/v1/agent/join/${address}`, { options, query: { wan } })
+  /** With `move`, a client agent leaves its cluster even while that has servers. */
+  join(
+    address: string,
+    { wan = false, move = false, ...options }: RequestOptions & Members & { readonly move?: boolean } = {},
+  ): Promise<void> {
+    return this.write('PUT', path`/v1/agent/join/${address}`, { options, query: { wan, move } })
   }
 
   /** The agent leaves the cluster and stops. */

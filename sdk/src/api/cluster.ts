@@ -1,5 +1,6 @@
 import type { Readable } from 'node:stream'
 import type {
+  Adoption,
   AutopilotConfiguration,
   AutopilotHealth,
   AutopilotState,
@@ -43,6 +44,21 @@ export class Operator extends Endpoints {
     readonly Success: boolean
   }> {
     return this.write('POST', path`/v1/operator/raft/transfer-leader`, { options, query: { id } })
+  }
+
+  /** The clusters whose client agents may move here. Only in Proconsul. */
+  adoptions(options?: ReadOptions): Read<readonly Adoption[]> {
+    return this.read(path`/v1/operator/adoptions`, options)
+  }
+
+  /** For 24 hours, that cluster's client agents move here once they have lost their servers. Only in Proconsul. */
+  adopt(cluster: string, options?: RequestOptions): Promise<boolean> {
+    return this.write('PUT', path`/v1/operator/adoption/${cluster}`, { options })
+  }
+
+  /** Resolves with false if there was none. Only in Proconsul. */
+  endAdoption(cluster: string, options?: RequestOptions): Promise<boolean> {
+    return this.write('DELETE', path`/v1/operator/adoption/${cluster}`, { options })
   }
 
   /** The watches of the type `health_changes` that the leader runs. Only in Proconsul. */

@@ -109,6 +109,14 @@ export interface MeshRecord {
   readonly [field: string]: unknown
 }
 
+export interface Adoption {
+  readonly Cluster: string
+  readonly SetAt: string
+  readonly ExpiresAt: string
+  readonly CreateIndex: number
+  readonly ModifyIndex: number
+}
+
 export interface NotificationStatus {
   readonly Name: string
   readonly Format: string

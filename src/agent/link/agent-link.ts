@@ -4,7 +4,7 @@ import type { Logger } from '../../base/logger.ts'
 import { type ApiReply, type ApiRequest } from '../../ports/request.ts'
 import type { OutgoingCredentials } from '../../rpc/credentials.ts'
 import { Backoff } from './backoff.ts'
-import { LinkConnection, type Target } from './connection.ts'
+import { LinkConnection, type OwnCluster, type Target } from './connection.ts'
 import { linkLimits, type LinkLimits } from './limits.ts'
 import { LinkLost } from './link-lost.ts'
 
@@ -13,6 +13,8 @@ interface AgentLinkParts {
   /** The datacenter of this agent. */
   readonly datacenter: string
   readonly credentials: OutgoingCredentials
+  /** On a client agent, whose links lead only to its own cluster. */
+  readonly own?: OwnCluster | undefined
 }
 
 /** Sends API requests to other agents, over one stream per agent that the first request opens. */
@@ -20,6 +22,7 @@ export class AgentLink {
   readonly #log: Logger
   readonly #datacenter: string
   readonly #credentials: OutgoingCredentials
+  readonly #own: OwnCluster | undefined
   readonly #limits: LinkLimits
   /** The connections that accept new requests. */
   readonly #connections = new Map<string, LinkConnection>()
@@ -31,10 +34,11 @@ export class AgentLink {
   #closed = false
   #lastConnectionId = 0
 
-  constructor({ log, datacenter, credentials }: AgentLinkParts, limits: LinkLimits = linkLimits) {
+  constructor({ log, datacenter, credentials, own }: AgentLinkParts, limits: LinkLimits = linkLimits) {
     this.#log = log
     this.#datacenter = datacenter
     this.#credentials = credentials
+    this.#own = own
     this.#limits = limits
     this.#timer = setInterval(() => this.#closeUnused(), limits.unusedMs).unref()
   }
@@ -97,7 +101,7 @@ export class AgentLink {
     this.#onLost = run
   }
 
-  /** For new certificates: new requests use new connections, and pending ones are not interrupted. */
+  /** For new certificates, or a first cluster: new requests use new connections, and pending ones are not interrupted. */
   renew(): void {
     for (const connection of this.#connections.values()) this.#retired.add(connection)
     this.#connections.clear()
@@ -113,6 +117,12 @@ export class AgentLink {
       connection.reset()
       this.#end(connection, 'it no longer responds')
     }
+  }
+
+  /** For an agent that has moved to another cluster. Blocking queries would stay with the former servers. */
+  hangUpAll(): void {
+    for (const { target } of this.#all()) this.hangUp(target.address, target.datacenter)
+    this.#backoff.clear()
   }
 
   /** Pending requests reject with `LinkLost`. */
@@ -145,6 +155,7 @@ export class AgentLink {
       id: ++this.#lastConnectionId,
       credentials: this.#credentials,
       limits: this.#limits,
+      own: this.#own,
       onEnd: (reason) => {
         // Only a stream that never opened is a failure to connect. A retired one used the old certificate, so
         // its failure must not delay a connection with the new one.

@@ -29,10 +29,17 @@ export interface Target {
   readonly datacenter: string
 }
 
+export interface OwnCluster {
+  /** The server refuses all requests of the stream if it belongs to another. */
+  readonly clusterId: string | undefined
+  noteReply(cluster: string): void
+}
+
 interface ConnectionParts {
   readonly id: number
   readonly credentials: OutgoingCredentials
   readonly limits: LinkLimits
+  readonly own?: OwnCluster | undefined
   /** Called when the stream ended, unless by `close`. */
   readonly onEnd: (reason: string) => void
 }
@@ -73,12 +80,12 @@ export class LinkConnection {
   /** The server has new certificates or keys. */
   isOutdated = false
 
-  constructor(target: Target, { id, credentials, limits, onEnd }: ConnectionParts) {
+  constructor(target: Target, { id, credentials, limits, own, onEnd }: ConnectionParts) {
     this.id = id
     this.opening = this.#opening.promise
     this.target = target
     this.#limits = limits
-    const metadata = { datacenter: target.datacenter }
+    const metadata = { datacenter: target.datacenter, ...(own?.clusterId && { cluster: own.clusterId }) }
     const method = linkService.Exchange
     const exchange = { ...target, credentials, metadata, method, openTimeoutMs, rarePings: true }
     this.#keepalive = new Keepalive({
@@ -116,6 +123,7 @@ export class LinkConnection {
         if (reconnect) this.isOutdated = true
         // Servers send no position while the cluster accepts no stamps, and its ID only when that changes.
         if (cluster && position) this.#commit = { cluster, position }
+        if (cluster) own?.noteReply(cluster)
         for (const frame of frames) this.#receive(frame)
       },
       onEnd: end,

@@ -71,7 +71,13 @@ export class LinkSession {
     this.#stream = stream
     this.#handler = handler
     const address = peerAddress(stream.getPeer(), { hasPort: true })
-    this.#peer = { address, isLegacy: false, certificate: () => stream.getAuthContext().sslPeerCertificate }
+    const expectedCluster = stream.metadata.get('cluster')[0]?.toString()
+    this.#peer = {
+      address,
+      isLegacy: false,
+      expectedCluster,
+      certificate: () => stream.getAuthContext().sslPeerCertificate,
+    }
     this.#limits = limits
     this.#arriving = arriving
     const sink = new AcknowledgingSink(this.#withReconnect(withCommit(stream, commit)))

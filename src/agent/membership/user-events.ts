@@ -1,5 +1,6 @@
 /** Consul's user events: gossip events with an ID, and with filters that each agent applies to itself. */
 import { isFailure } from '../../base/failure.ts'
+import type { Listeners } from '../../base/listeners.ts'
 import type { Logger } from '../../base/logger.ts'
 import { Reader } from '../../base/msgpack/reader.ts'
 import { Writer } from '../../base/msgpack/writer.ts'
@@ -55,6 +56,8 @@ interface FeedParts {
   readonly pool: GossipPool
   readonly local: Pick<LocalAgent, 'services'>
   readonly log: Logger
+  /** Notified when the agent has moved to another cluster. */
+  readonly moves: Pick<Listeners, 'add'>
   /** Undefined: remote execution is disabled. */
   readonly execute: ((order: Buffer) => void) | undefined
 }
@@ -63,6 +66,7 @@ interface FeedParts {
 export function followEvents(parts: FeedParts): EventFeed {
   let events: readonly ReceivedEvent[] = []
   const listeners = new Set<(event: ReceivedEvent) => void>()
+  parts.moves.add(() => (events = []))
   parts.pool.onUserEvent((received) => {
     const event = received.name.startsWith(prefix) ? read(received) : undefined
     if (!event || !isMeant(event, parts)) return

@@ -18,6 +18,10 @@ export const operatorCommands: Readonly<Record<string, Entry>> = {
     purpose: 'Recover after a permanent loss of most servers',
     load: async () => (await import('./recover.ts')).recover,
   },
+  'operator adopt': {
+    purpose: 'Accept the client agents of a replaced cluster',
+    load: async () => (await import('./adopt.ts')).adopt,
+  },
   'operator autopilot get-config': {
     purpose: 'Print the autopilot configuration',
     load: async () => (await import('./autopilot.ts')).getConfig,

@@ -9,6 +9,8 @@ import { UsageReporter } from './tokens/usage-reports.ts'
 export interface ClientAccess {
   readonly control: AccessControl
   readonly stop: Stop
+  /** Drops the cached permissions, when the agent has moved to another cluster. */
+  readonly forget: () => void
 }
 
 /** `ask` sends a request to any server of the datacenter. */
@@ -20,5 +22,9 @@ export function openOnClient(
   const remote = new RemoteCallers({ ask, clock, log, wallNowMs: Date.now }, config)
   const reporter = usage && new UsageReporter({ usage, ask, clock, log })
   const callers = forAgent(reporter?.around(remote) ?? remote, { config, tokens, usage, clock, log })
-  return { control: accessControl(config, callers), stop: reporter?.start() ?? (() => {}) }
+  return {
+    control: accessControl(config, callers),
+    stop: reporter?.start() ?? (() => {}),
+    forget: () => remote.forget(),
+  }
 }

@@ -37,6 +37,8 @@ export interface ClientCache extends FeatureOnAgent {
   readonly layer: Layer
   readonly directory: DirectoryLayer
   readonly ownNode: OwnNode
+  /** Drops everything, when the agent has moved to another cluster. */
+  readonly forget: () => void
   stop(options?: { readonly removesFile: boolean }): Promise<void>
 }
 
@@ -93,6 +95,10 @@ export async function openCache(agent: AgentBasics, ports: CachePorts): Promise<
   conditions.add(() => [...cacheConditions(status), ...(saver?.conditions() ?? [])])
   return {
     ownNode,
+    forget() {
+      cache.clear()
+      pins.update()
+    },
     start: ({ local }) => ownNode.start(local),
     layer: (forward) => new CachedReads({ ...readParts, forward }).handle,
     directory: (remote, viewer) =>

@@ -9,12 +9,13 @@ import { settingsOf } from '../../config/feature-settings.ts'
 import type { GossipPool } from '../../gossip/index.ts'
 import type { ApiReply } from '../../ports/request.ts'
 import type { Repeat } from '../../server/leader/task-loop.ts'
+import { expireRows } from '../../server/leader/row-expiry.ts'
 import type { FeatureOnAgent, FeatureOnServer, ServerPorts } from '../feature.ts'
 import { differences, publishWatches } from './agreement.ts'
 import type { Notifier, NotifierParts, WatchStatus } from './notifier.ts'
 import { notificationRoutes } from './routes.ts'
 import { notificationSettings } from './settings.ts'
-import { expireSilences } from './silences/expiry.ts'
+import { silenceTable } from './silences/table.ts'
 import * as silences from './silences/handlers.ts'
 import { announcedTable, queueTable } from './tables.ts'
 
@@ -110,7 +111,7 @@ export function openNotifications(server: ServerPorts): Notifications {
     whileLeader(ofLeader) {
       repeat = ofLeader
       void startIfNeeded()
-      const stopExpiry = repeat(expireSilences(registry, tools.clock))
+      const stopExpiry = repeat(expireRows(silenceTable, registry, tools.clock))
       return () => {
         stopExpiry()
         repeat = undefined
@@ -134,7 +135,7 @@ function silencesIn(
 ): FeatureOnServer {
   return {
     handlers: notificationHandlers(() => undefined, rootContext),
-    whileLeader: (repeat) => repeat(expireSilences(registry, tools.clock)),
+    whileLeader: (repeat) => repeat(expireRows(silenceTable, registry, tools.clock)),
   }
 }
 

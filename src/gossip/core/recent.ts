@@ -40,6 +40,10 @@ export class Recent<T> {
     this.#firstLTime = Math.max(this.#firstLTime, lTime)
   }
 
+  clear(): void {
+    this.#ring.length = 0
+  }
+
   slots(): Slot<T>[] {
     return this.#ring.filter((slot) => slot !== undefined)
   }

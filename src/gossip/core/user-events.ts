@@ -52,6 +52,11 @@ export class UserEvents {
     this.#recent.ignoreBefore(lTime)
   }
 
+  /** The next exchange of state would carry them into another pool, whose hosts would act on them. */
+  forget(): void {
+    this.#recent.clear()
+  }
+
   /** Recent events, for members that missed some. */
   shared(): SharedState['events'] {
     return this.#recent.slots().map(({ lTime, received }) => ({ lTime, events: received }))

@@ -2,7 +2,7 @@
 import type { Clock } from '../../base/clock.ts'
 import type { Registry } from '../../ports/registry.ts'
 
-interface Period {
+export interface Period {
   readonly setAt?: number | undefined
   readonly expiresAt?: number | undefined
 }

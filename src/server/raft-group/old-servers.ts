@@ -13,7 +13,7 @@ import { floorLevel } from '../../base/format-level.ts'
 import type { Logger } from '../../base/logger.ts'
 import { formatAddress } from '../../base/net/address.ts'
 import type { Stop } from '../../base/stop.ts'
-import type { GossipPool } from '../../gossip/index.ts'
+import type { Meeting, GossipPool } from '../../gossip/index.ts'
 import type { RaftServer, ServerId } from '../../raft/index.ts'
 import type { StateReader } from '../../state/index.ts'
 
@@ -99,12 +99,11 @@ export class OldServers {
 async function describeItself(pool: Pool, node: string): Promise<ServerMember | undefined> {
   const member = pool.member(node)
   let server: ServerMember | undefined
-  await pool
-    .join(member ? [formatAddress(member)] : [], ({ from, members }) => {
-      const own = members.find(({ host, port }) => host === from.host && port === from.port)
-      server = own && serverOf(own)
-    })
-    .catch(() => {})
+  const see = ({ from, members }: Meeting): void => {
+    const own = members.find(({ host, port }) => host === from.host && port === from.port)
+    server = own && serverOf(own)
+  }
+  await pool.join(member ? [formatAddress(member)] : [], { see }).catch(() => {})
   return server
 }
 

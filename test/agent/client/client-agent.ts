@@ -2,7 +2,7 @@
 import { Forwarder } from '../../../src/agent/client/forwarder.ts'
 import type { AgentLink } from '../../../src/agent/link/index.ts'
 import type { ApiReply, ApiRequest } from '../../../src/ports/request.ts'
-import type { ClusterChoice } from '../../../src/agent/client/cluster/choice.ts'
+import type { Belonging } from '../../../src/agent/membership/belonging/belonging.ts'
 import { Telemetry } from '../../../src/agent/telemetry/telemetry.ts'
 import { Cancellation } from '../../../src/base/cancellation.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
@@ -69,7 +69,7 @@ export function clientAgent({
   const { handle } = new Forwarder(
     {
       link: link as AgentLink,
-      servers: directory as unknown as ClusterChoice,
+      servers: directory as unknown as Belonging,
       clock,
       random: seededRandom(seed),
       log: { ...silentLogger, warn: (sentence) => warnings.push(sentence) },

@@ -10,14 +10,14 @@ test.each([
 ])('giving up $name reaches the right pools: $why', async ({ name, ...expected }) => {
   const lan = new FakePool(serverMember('a', 'dc1'), serverMember('web', 'dc1', { tags: { role: 'node' } }))
   const wan = new FakePool(serverMember('a.dc1', 'dc1'), serverMember('b.dc2', 'dc2'))
-  const { membership } = membershipsOf({ lan: lan.pool, wan: wan.pool }, 'dc1')
+  const { membership } = membershipsOf({ lan: lan.pool, wan: wan.pool }, 'dc1', {} as never)
   await membership.forceLeave(name, false)
   expect([lan.orders, wan.orders]).toEqual([expected.lan, expected.wan])
 })
 
 test('among the servers of all datacenters, one of this one may be named without it', async () => {
   const wan = new FakePool(serverMember('a.dc1', 'dc1'))
-  const { wan: membership } = membershipsOf({ lan: new FakePool().pool, wan: wan.pool }, 'dc1')
+  const { wan: membership } = membershipsOf({ lan: new FakePool().pool, wan: wan.pool }, 'dc1', {} as never)
   await membership?.forceLeave('a', false)
   expect(wan.orders).toEqual(['force-leave a.dc1'])
 })

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { refuseMember, refuseUnion, refuseWanMember } from '../../../src/agent/membership/tags.ts'
+import { refuseMember, refuseTwins, refuseWanMember } from '../../../src/agent/membership/tags.ts'
 import type { PoolMember } from '../../../src/gossip/index.ts'
 import { serverMember } from '../../server/fake-pool.ts'
 
@@ -34,22 +34,10 @@ test('two agents with one node id do not meet, unless one of them is the other u
     serverMember(name, 'dc1', { host, tags: { id } })
   const ours = [member('a', 'host-a', 'a'), member('b', 'host-b')]
   const reason = /^Member 'copy' has conflicting node ID 'x' with member 'b'; stop the copy, move its data/
-  expect(refuseUnion([member('copy', 'host-c')], ours)).toMatch(reason)
-  expect(refuseUnion([member('renamed', 'host-b')], ours)).toBeUndefined()
-  expect(refuseUnion([member('b', 'moved')], ours)).toBeUndefined()
-  expect(refuseUnion([member('c', 'host-c', '')], [member('d', 'host-d', '')])).toBeUndefined()
-})
-
-test('two clusters do not merge into one pool, because clients would use the servers of both', () => {
-  const server = (name: string, cluster?: string): PoolMember =>
-    serverMember(name, 'dc1', { host: name, tags: { id: name, ...(cluster && { cluster }) } })
-  const ours = [server('a', 'x'), server('new')]
-  const reason =
-    /^Member 'b' stores the data of another cluster \(y, this one is x\); keep the data directories of both/
-  expect(refuseUnion([server('c'), server('b', 'y')], ours)).toMatch(reason)
-  expect(refuseUnion([server('c'), server('b', 'y')], [server('new')])).toBeUndefined()
-  expect(refuseUnion([server('c')], ours)).toBeUndefined()
-  expect(refuseUnion([server('b', 'y'), server('d', 'x')], ours)).toBeUndefined()
+  expect(refuseTwins([member('copy', 'host-c')], ours)).toMatch(reason)
+  expect(refuseTwins([member('renamed', 'host-b')], ours)).toBeUndefined()
+  expect(refuseTwins([member('b', 'moved')], ours)).toBeUndefined()
+  expect(refuseTwins([member('c', 'host-c', '')], [member('d', 'host-d', '')])).toBeUndefined()
 })
 
 test('joining the WAN port of a server in this datacenter causes a helpful error', () => {

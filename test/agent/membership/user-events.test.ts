@@ -40,6 +40,7 @@ beforeEach(async () => {
   const services = new Map([['web-1', aService({ id: 'web-1', name: 'web', tags: ['v1'] })]])
   orders = []
   feed = followEvents({
+    moves: { add: () => () => {} },
     pool,
     local: { services: () => services },
     log,

@@ -19,7 +19,7 @@ import {
   type World,
 } from '../host/world.ts'
 
-export const ip = (number: number): string => `10.1.0.${number}`
+export const ip = (number: number): string => `10.1.${number >> 8}.${number & 255}`
 
 export class Agent {
   readonly machine: Machine
@@ -139,10 +139,27 @@ export class Agent {
     return this.#until('the tag', async () => (await tags()).filter((tag) => tag === 'cluster'), 'cluster')
   }
 
-  async conditions(): Promise<string[]> {
-    return Object.keys(
-      (await this.json<{ Stats: { conditions?: object } }>('agent/self')).Stats.conditions ?? {},
+  /** The start of its cluster's ID. */
+  async cluster(): Promise<string> {
+    const { Tags } = (await this.json<{ Member: { Tags: Record<string, string> } }>('agent/self')).Member
+    return (Tags['cluster'] ?? Tags['uses'] ?? '').slice(0, 8)
+  }
+
+  adopts(cluster: string): Promise<void> {
+    const adopt = async () => [String((await this.ask('PUT', `operator/adoption/${cluster}`)).body)]
+    return this.#until('the adoption', adopt, 'true')
+  }
+
+  /** By the code of each condition. */
+  async messages(): Promise<Record<string, string>> {
+    return (
+      (await this.json<{ Stats: { conditions?: Record<string, string> } }>('agent/self')).Stats.conditions ??
+      {}
     )
+  }
+
+  async conditions(): Promise<string[]> {
+    return Object.keys(await this.messages())
   }
 
   raises(code: string): Promise<void> {

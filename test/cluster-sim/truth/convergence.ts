@@ -109,7 +109,10 @@ async function inTokens({ settings }: Run, host: Host): Promise<string | undefin
 }
 
 async function inConditions(run: Run, host: Host): Promise<string | undefined> {
-  const lasting = [...lastingConditions, ...(run.hasHappened('reuse-address') ? ['two-clusters'] : [])]
+  const lasting = [
+    ...lastingConditions,
+    ...(run.hasHappened('reuse-address') ? ['two-clusters', 'agents-waiting'] : []),
+  ]
   // Client agents follow the rebuilt servers, and report that for an hour.
   const reportable = [...leafConditions, ...(run.hasHappened('rebuild') ? ['cluster-changed'] : [])]
   const [remaining] = Object.entries((await host.conditions()) ?? {}).filter(

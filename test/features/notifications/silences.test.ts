@@ -2,7 +2,8 @@
 import { setImmediate } from 'node:timers/promises'
 import { expect, onTestFinished, test } from 'vitest'
 import { warningsHeader, warningsIn } from '../../../src/base/warnings-header.ts'
-import { expireSilences } from '../../../src/features/notifications/silences/expiry.ts'
+import { silenceTable } from '../../../src/features/notifications/silences/table.ts'
+import { expireRows } from '../../../src/server/leader/row-expiry.ts'
 import { aclWorld, type AclWorld } from '../../support/acl-world.ts'
 import { ManualClock } from '../../support/manual-clock.ts'
 import { repeatOn } from '../../support/task-loop.ts'
@@ -93,7 +94,7 @@ test.each([0, 8])(
       isClockTrusted: () => true,
       nowMs: () => registry.nowMs() + clock.nowMs() - hours * 3_600_000,
     }
-    onTestFinished(repeatOn(registry.state, clock)(expireSilences(leader, clock)))
+    onTestFinished(repeatOn(registry.state, clock)(expireRows(silenceTable, leader, clock)))
     await ask(put, { ...shop, TTL: '3s' })
     await setImmediate()
     const counts: number[] = []

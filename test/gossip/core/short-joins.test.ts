@@ -1,6 +1,6 @@
 /** Real cores exchange frames here. The other members of the pool exist only as records. */
 import { expect, test } from 'vitest'
-import { refuseUnion, shortJoinRules } from '../../../src/agent/membership/tags.ts'
+import { refuseTwins, shortJoinRules } from '../../../src/agent/membership/tags.ts'
 import { silentLogger, type Logger } from '../../../src/base/logger.ts'
 import type { Address } from '../../../src/base/net/address.ts'
 import { seededRandom } from '../../../src/base/random.ts'
@@ -38,7 +38,7 @@ class Agent {
         name,
         tags: { id: name, ...tags },
         refuse: () => undefined,
-        refuseUnion,
+        refuseUnion: refuseTwins,
         shortJoins,
         ...settings,
       },
@@ -140,16 +140,12 @@ test('joins are short from the threshold on', () => {
   expect(client().exchange(poolOf(largePoolMin).s1, true).answer.nodes).toHaveLength(6)
 })
 
-test('both sides refuse a copy of any member, and a member of another cluster', () => {
+test('both sides refuse a copy of any member', () => {
   const { s1 } = poolOf()
   const copy = new Agent('copy', 9, { role: 'node', id: 'm300' }).exchange(s1, true)
-  const stranger = client('stranger', 10).knows([recordOf('g1', 5_000, { role: 'consul', cluster: 'green' })])
-  const foreign = stranger.exchange(s1, true)
   for (const refusal of [copy.refusal, copy.theirRefusal])
     expect(refusal).toMatch(/conflicting node ID 'm300'/)
-  for (const refusal of [foreign.refusal, foreign.theirRefusal]) expect(refusal).toMatch(/another cluster/)
-  expect([copy, foreign].map(({ answer }) => answer.nodes.length)).toEqual([7, 6])
-  expect(stranger.core.hasWholePool).toBe(true)
+  expect(copy.answer.nodes).toHaveLength(7)
 })
 
 test('a member that returns learns of its own failure and leave, and refutes them', () => {

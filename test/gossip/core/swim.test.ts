@@ -86,7 +86,7 @@ test('a member that answers only over TCP stays alive', () => {
   const me = new Member()
   me.receiveAlive('half deaf', 5)
   for (let waited = 0; waited < 60_000; waited += 100) {
-    for (const { seqNo } of me.wait(100).pings) me.core.serf.swim.streamPinged(seqNo)
+    for (const { seqNo } of me.wait(100).pings) me.core.serf.swim.prober.onStreamPinged(seqNo)
   }
   expect(me.status('half deaf')).toBe('alive')
 })
@@ -96,7 +96,7 @@ test('a member whose host refuses connections fails as quickly as in a small poo
   for (let at = 2; at <= 60; at++) me.receiveAlive(`n${at}`, at)
   const refuse = (): boolean => {
     const gone = me.wait(100).pings.filter(({ node }) => node === 'n7')
-    for (const { seqNo } of gone) me.core.serf.swim.streamRefused(seqNo)
+    for (const { seqNo } of gone) me.core.serf.swim.prober.onStreamRefused(seqNo)
     return gone.length > 0
   }
   while (!refuse());

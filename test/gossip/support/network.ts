@@ -184,7 +184,7 @@ export class Network {
     }
     for (const { to, seqNo, node } of pings) {
       const host = this.#at(to)
-      if (host?.state === 'up' && host.name === node) from.core.serf.swim.streamPinged(seqNo)
+      if (host?.state === 'up' && host.name === node) from.core.serf.swim.prober.onStreamPinged(seqNo)
     }
     for (const { to, join } of exchanges) {
       const host = this.#at(to)

@@ -83,6 +83,7 @@ export async function agentWorld(
       nodeId: 'id',
       processSecret: 'secret',
       certificates: {} as never,
+      moves: { add: () => () => {} },
       pool: {
         members: () => [],
         size: () => 0,

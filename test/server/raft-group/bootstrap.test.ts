@@ -37,7 +37,7 @@ function start(expected: number, members: PoolMember[], join = async (): Promise
   servers.follow(pool.pool)
   const parts = { raft: raft as RaftServer, link: link as AgentLink, pool: pool.pool, servers, clock }
   const log = { ...silentLogger, info: (sentence: string) => said.push(sentence) }
-  end = bootstrapWhenComplete({ ...parts, join, log }, expected)
+  end = bootstrapWhenComplete({ ...parts, join, isUndecided: () => false, log }, expected)
 }
 
 beforeEach(() => start(3, [member('b'), member('c'), member('d')]))

@@ -15,7 +15,9 @@ const listing = (member: Partial<GroupMember>, hasLeader = true): Partial<Report
 })
 
 const usual = {
-  hasState: true,
+  /** When the server starts. */
+  hasState: false,
+  yieldedTo: [] as NamedServer[],
   founded: 3,
   leader: 'self' as string | undefined,
   by: 'refused' as 'refused' | 'namesakes' | 'question',
@@ -56,6 +58,7 @@ async function meet(changes: Partial<typeof usual>) {
     address: 'self:8300',
     founded: () => world.founded,
     foundsAlone: true,
+    yieldedTo: world.yieldedTo,
     onChange: () => {},
   })
   const server = { id: 'x', node: 'x', address: 'x:8300', cluster: 'theirs' } as ServerMember
@@ -92,6 +95,12 @@ test.each<[string, Partial<typeof usual>, string]>([
   ],
   ['a cluster that does not list its group', { report: { hasLeader: true, cluster: 'theirs' } }, 'reports'],
   ['its former cluster without a leader', { report: listing({}, false) }, 'reports'],
+  ['a cluster that lists it, after a start with data', { hasState: true }, 'reports'],
+  [
+    'the same if it has yielded before',
+    { hasState: true, yieldedTo: [{ id: 'x', node: 'x', address: 'x:8300', cluster: 'theirs' }] },
+    'yields',
+  ],
   ['its former cluster after a restore', { isRestored: true }, 'reports'],
   ['its former cluster after it has grown', { voters: ['self', 'b', 'c'] }, 'reports'],
   ['a server that does not answer', { report: undefined }, 'nothing'],
@@ -137,27 +146,16 @@ test('a server that identifies itself is reported only while it asks, and is not
   expect(new Set(senders)).toEqual(new Set([undefined]))
 })
 
-test('its own leader counts through an election, but not through a loss of the quorum', async () => {
-  const { world, after, check } = await meet({ report: listing(moved) })
-  await after(4_000)
-  world.leader = undefined
-  await after(8_000)
-  expect(check.hasLeader).toBe(true)
-  await after(12_000)
-  expect(check.hasLeader).toBe(false)
-})
-
 test.each([
-  { hasState: false, isInRetryJoin: true, theirs: 'runs', accepted: ['theirs'] },
-  { hasState: false, isInRetryJoin: true, theirs: 'yields', accepted: ['theirs', 'third'] },
-  { hasState: false, isInRetryJoin: true, theirs: 'is gone', accepted: ['theirs', 'third'] },
-  { hasState: false, isInRetryJoin: false, theirs: 'runs', accepted: ['theirs', 'third'] },
-  { hasState: true, isInRetryJoin: true, theirs: 'runs', accepted: ['theirs', 'third'] },
+  { hasState: false, caller: 'theirs', accepted: ['theirs'] },
+  { hasState: false, caller: '', accepted: ['theirs', 'third'] },
+  { hasState: false, caller: undefined, accepted: [] },
+  { hasState: true, caller: undefined, accepted: ['theirs', 'third'] },
 ])(
-  'an empty server waits for the cluster of its join address: %o',
-  async ({ theirs, accepted, ...changes }) => {
-    const { check, servers, server } = await meet({ ...changes, leader: undefined })
-    servers.alive = () => (theirs === 'is gone' ? [] : [{ ...server, yields: theirs === 'yields' }])
+  'an empty server follows only a leader that gossip has admitted: %o',
+  async ({ caller, accepted, hasState }) => {
+    const { check, servers, server } = await meet({ hasState, leader: undefined })
+    servers.byId = () => (caller === undefined ? undefined : { ...server, cluster: caller })
     expect(['theirs', 'third'].filter((cluster) => check.mayJoin(cluster, 'x'))).toEqual(accepted)
   },
 )
@@ -168,7 +166,7 @@ test.each([
   { leader: 'x', voters: [], isAccepted: true },
   { leader: undefined, voters: ['self'], isAccepted: true },
 ])('a server with a leader accepts only its own group: %o', async ({ isAccepted, ...changes }) => {
-  expect((await meet(changes)).check.mayJoin('theirs', 'x')).toBe(isAccepted)
+  expect((await meet({ ...changes, hasState: true })).check.mayJoin('theirs', 'x')).toBe(isAccepted)
 })
 
 test('a join to a wrong address is reported for ten minutes', async () => {
@@ -178,11 +176,20 @@ test('a join to a wrong address is reported for ten minutes', async () => {
 })
 
 test.each([
-  ['refused', 1],
-  ['namesakes', 0],
-  ['question', 0],
-] as const)('a server known by "%s" is reported, and client agents learn of %i', async (by, count) => {
-  const { after, check } = await meet({ by, report: listing(moved) })
-  expect(await after(4_000)).toBe('reports')
-  expect(check.living).toHaveLength(count)
+  ['refused', 'yields'],
+  ['namesakes', 'reports'],
+  ['question', 'reports'],
+] as const)('for a server known by "%s", it %s', async (by, outcome) => {
+  expect(await (await meet({ by })).after(4_000)).toBe(outcome)
+})
+
+test.each([
+  [{ peer: { expectedCluster: 'ours' } }, 200],
+  [{ peer: { expectedCluster: 'theirs' } }, 500],
+  [{ headers: { 'x-proconsul-cluster': 'theirs' } }, 500],
+  [{}, 200],
+])('a request with %j gets status %i', async (changes, status) => {
+  const { check } = await meet({ hasState: true })
+  const handle = check.refuseForOtherCluster(async () => ({ status: 200 }) as never)
+  expect(await handle({ headers: {}, route: {}, ...changes } as never)).toMatchObject({ status })
 })

@@ -27,10 +27,10 @@ function aServer({ level = 9, group = ['a', 'b', 'c'], answers = [] as readonly 
   ]
   const log = { ...silentLogger, warn: (line: string) => void warnings.push(line) }
   const check = new OldServers({ state, servers, clock, log, onFatal: ({ message }) => exits.push(message) })
-  const join: GossipPool['join'] = async ([address], onAnswer) => {
+  const join: GossipPool['join'] = async ([address], rules) => {
     const own = answers.find(({ host, port }) => address === `${host}:${port}`)
     if (!own) throw new Error('refused')
-    onAnswer?.({ from: own, members: [member('c', 9), own], isFromSavedMember: false })
+    rules?.see?.({ from: own, members: [member('c', 9), own] } as never)
     return 1
   }
   const configuration = { servers: group.map((id) => ({ id, address: id, voter: true })) }

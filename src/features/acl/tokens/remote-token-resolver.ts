@@ -93,6 +93,10 @@ export class RemoteCallers implements Callers {
     return known.caller
   }
 
+  forget(): void {
+    this.#known.clear()
+  }
+
   #isExpired({ expiresAtMs }: Resolved): boolean {
     return this.#parts.wallNowMs() >= expiresAtMs
   }

@@ -120,6 +120,11 @@ export class Cache implements ViewOwner {
     return this.#byTopic.get(topic)
   }
 
+  clear(): void {
+    for (const view of this.#byHash.values()) this.#removeView(view)
+    this.revoked.notify()
+  }
+
   stop(): void {
     this.#isStopped = true
     this.#cancelTimer?.()

@@ -1,6 +1,6 @@
 /** All servers are rebuilt, and nobody touches the client agents, one of which runs the last release. */
-import { lastRelease } from '../host/world.ts'
-import { ip, type Procedure } from './site.ts'
+import { lastRelease } from '../../host/world.ts'
+import { ip, type Procedure } from '../site.ts'
 
 const rebuild =
   (isFromBackup: boolean, firstAddress: number): Procedure =>

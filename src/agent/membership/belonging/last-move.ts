@@ -4,7 +4,7 @@
  */
 import type { Clock } from '../../../base/clock.ts'
 import type { Condition } from '../../../base/condition.ts'
-import { shortId } from '../../membership/tags.ts'
+import { shortId } from '../tags.ts'
 
 const reportedMs = 3_600_000
 

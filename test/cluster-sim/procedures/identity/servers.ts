@@ -1,8 +1,8 @@
 /** Which cluster a server belongs to when names, addresses or disks are reused. */
 import { expect } from 'vitest'
-import { until } from '../host/sample-cluster.ts'
-import { ip, type Procedure, type Site } from './site.ts'
-import { mergePools } from './two-clusters.ts'
+import { until } from '../../host/sample-cluster.ts'
+import { ip, type Procedure, type Site } from '../site.ts'
+import { keepsReading } from './scenes.ts'
 
 const logs = (site: Site, text: string): Promise<void> =>
   until(site.world, `an agent logs "${text}"`, () => site.log.some((line) => line.includes(text)))
@@ -22,41 +22,32 @@ const meetDuringRestore: Procedure = async (site) => {
   for (const server of [blue, green]) await server.raises('two-clusters')
 }
 
-export const serverIdentity: Readonly<Record<string, Procedure>> = {
+export const intactAtNamesakesAddress: Procedure = async (site) => {
+  const single = site.single('s1', 10).start()
+  await single.write('mine')
+  const [namesake, second] = await site.threeServers()
+  await Promise.all([single.stop('SIGTERM'), namesake.stop('SIGTERM')])
+  namesake.moveTo(11)
+  await single.moveTo(1).start().reads('mine')
+  await second.ask('PUT', `agent/join/${ip(1)}`)
+  await single.raises('two-clusters')
+  await keepsReading(site, single, 'mine')
+}
+
+export const bootstrappedElsewhere: Procedure = async (site) => {
+  const [first, second] = await site.threeServers()
+  await second.write('kept')
+  const app = site.client('app', 9, [1, 2, 3]).start()
+  await app.reads('kept')
+  await (await first.stop()).wipe().moveTo(10).start({ bootstrap_expect: 1, retry_join: [] }).write('empty')
+  await (await first.stop()).moveTo(1).start().reads('empty')
+  await second.ask('PUT', `agent/join/${ip(1)}`)
+  await first.raises('two-clusters')
+  await Promise.all([keepsReading(site, first, 'empty'), keepsReading(site, app, 'kept')])
+}
+
+export const clones: Readonly<Record<string, Procedure>> = {
   'two clusters survive if they meet while one restores its snapshot': meetDuringRestore,
-
-  async 'a single server yields at the address of a namesake, and serves its data again at another'(site) {
-    const single = site.single('s1', 10).start()
-    await single.write('mine')
-    const [namesake, second] = await site.threeServers()
-    await Promise.all([single.stop('SIGTERM'), namesake.stop('SIGTERM')])
-    namesake.moveTo(11)
-    single.moveTo(1).start()
-    await site.world.sleep(2_000)
-    await second.ask('PUT', `agent/join/${ip(1)}`)
-    await single.raises('two-clusters')
-    await site.world.sleep(5_000)
-    expect((await single.ask('GET', 'catalog/nodes')).status).toBe(500)
-    await single.stop('SIGTERM')
-    await single.moveTo(10).start().reads('mine')
-    await site.world.sleep(20_000)
-    expect(await single.read()).toBe('mine')
-  },
-
-  async 'a wiped server yields at its old address after it bootstrapped elsewhere with a wrong clock'(site) {
-    const [first, second] = await site.threeServers()
-    await first.stop()
-    first.wipe().moveTo(10).machine.clockOffsetMs = -86_400_000
-    await first.start({ bootstrap_expect: 1, retry_join: [] }).write('empty')
-    await first.stop()
-    first.moveTo(1).machine.clockOffsetMs = 0
-    first.start()
-    await site.world.sleep(2_000)
-    await second.ask('PUT', `agent/join/${ip(1)}`)
-    await first.raises('two-clusters')
-    await site.world.sleep(5_000)
-    expect((await first.ask('GET', 'catalog/nodes')).status).toBe(500)
-  },
 
   async 'a server without node-id stops if both its name and its address are new'(site) {
     const original = site.single('s1', 1).start()
@@ -85,21 +76,6 @@ export const serverIdentity: Readonly<Record<string, Procedure>> = {
     }
   },
 
-  async 'in a merged pool, a new server joins the cluster of its join address'(site) {
-    const { live } = await mergePools(site)
-    // It joins through a client of live, and the leader of test calls first.
-    const added = site.server(5, [3])
-    const mend = site.world.network.cut(live.machine, added.machine)
-    added.start()
-    await logs(site, 's5 joins as a non-voter')
-    await site.world.sleep(2_000)
-    mend()
-    await live.hasVoters('live s5')
-    expect(await added.read()).toBe('live')
-  },
-}
-
-export const rarerServerIdentity: Readonly<Record<string, Procedure>> = {
   async 'an empty server with peers.json stops'(site) {
     const [server, id] = [site.server(1, []), '55a061af-9a6d-9747-2c0a-19e778904ade']
     server.machine.disk.write('/data/raft/peers.json', JSON.stringify([{ id, address: `${ip(1)}:8300` }]))

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { LastMove } from '../../../src/agent/client/cluster/last-move.ts'
-import { ManualClock } from '../../support/manual-clock.ts'
+import { LastMove } from '../../../../src/agent/membership/belonging/last-move.ts'
+import { ManualClock } from '../../../support/manual-clock.ts'
 
 test('a move to another cluster is reported for an hour', () => {
   const clock = new ManualClock()
