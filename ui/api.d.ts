@@ -6166,7 +6166,7 @@ export interface DiscoveryChain {
   /** The metadata of its `service-defaults`. */
   ServiceMeta?: Record<string, string>
   /** Those of its defaults, if they came from Consul. */
-  EnvoyExtensions: Array<Record<string, unknown>>
+  EnvoyExtensions?: Array<Record<string, unknown>>
   /** The key of the first step in `Nodes`. */
   StartNode: string
   /** The steps. */

@@ -24,7 +24,7 @@ const chain = returned(
     Default: 'No config entry shapes it.',
     Protocol: "The service's protocol.",
     ServiceMeta: 'The metadata of its `service-defaults`.',
-    EnvoyExtensions: about(
+    'EnvoyExtensions?': about(
       list(freeForm('An extension.')),
       'Those of its defaults, if they came from Consul.',
     ),
