@@ -95,7 +95,7 @@ test('a service with a hidden instance is green in no view, and counts say what 
   await page.getByRole('heading', { name: 'shop 1 visible' }).waitFor()
   await see('Some instances are hidden')
   await visit('graph?as=list')
-  await page.locator('.condition:not(.passing)', { hasText: 'Some instances are hidden' }).first().waitFor()
+  await page.locator('.condition:not(.passing)', { hasText: 'partly hidden' }).first().waitFor()
 })
 
 test('a folder with hidden keys is not called empty, and a reader is told who gets earlier values', async () => {

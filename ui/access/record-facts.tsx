@@ -35,7 +35,11 @@ export function RecordFacts({ record }: { record: AccessRecord }): ComponentChil
         </Fact>
       )}
       {AccessorID && <Fact name={say('valid')}>{say(Local ? 'inThisDatacenter' : 'inAllDatacenters')}</Fact>}
-      {Datacenters?.[0] && <Fact name={say('onlyInDatacenters')}>{list(Datacenters.map(verbatim))}</Fact>}
+      {Datacenters?.[0] && (
+        <Fact name={say('onlyInDatacenters')}>
+          <span>{list(Datacenters.map(verbatim))}</span>
+        </Fact>
+      )}
       {CreateTime && <Fact name={say('created')}>{dateOf(new Date(CreateTime))}</Fact>}
       {ExpirationTime && <Fact name={say('expires')}>{dateOf(new Date(ExpirationTime))}</Fact>}
     </dl>

@@ -61,6 +61,7 @@ function wordOf(calls: Calls, vertex: Vertex): string {
   if (datacenter) return say('elsewhere', { datacenter })
   const verdict = calls.verdictOf(vertex)
   if (!verdict) return say(state === 'absent' ? 'vertexAbsent' : 'vertexHidden')
+  if (verdict.basis === 'hidden-instances') return say('partlyHidden')
   return verdict.basis === 'sidecars'
     ? say(isOutage(verdict.state) ? 'proxiesDown' : 'proxiesFailing')
     : verdictWord(verdict)

@@ -21,7 +21,7 @@ export const texts: Translation<typeof english> = {
   affectedNames: '受影响：{names}',
   alsoAffected: '同样受影响：{names}',
   justBefore: '此前的变更（{time}）：{change}',
-  keysBeginLater: '键的历史始于{time}，可能已不包含起因。',
+  keysBeginLater: '键的历史始于 {time}，可能已不包含起因。',
   mayBeSymptom: '若因会话结束或过期而删除，则只是症状',
   calledInMaintenance: '其他服务在调用它，但它的所有实例都在维护中',
   calledWithoutInstance: '其他服务在调用它，但它没有可用的实例',
