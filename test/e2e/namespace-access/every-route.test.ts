@@ -128,6 +128,7 @@ const samples = (): readonly (readonly [RegExp, ...Request[]])[] => [
   [/check.run/, ['probe']],
   [/cache.stream/, ['', { subjects: [['service:web', '']] }]],
   [/ui.folder/, ['?prefix=web/']],
+  [/changes-before/, ['?at=0s&name=web']],
   [/GET .*internal.consumers/, [`${ids.query}?topic=missing`]],
   [/PUT .*internal.consumers/, [ids.query, { node: 'web-1', rows: [] }]],
   [/ .v1.namespace\/$/, ['prod?force']],
