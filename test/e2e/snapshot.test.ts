@@ -103,39 +103,44 @@ const handOver = (leader: AgentProcess): Promise<unknown> =>
   })
 
 test.each([
-  ...ifFull({ how: 'hands over', lose: handOver, regain: async () => {} }),
+  ...ifFull({ how: 'hands over', lose: handOver, regain: async () => {}, isRestored: true }),
   {
     how: 'dies',
     lose: (leader: AgentProcess) => leader.kill(),
     regain: (leader: AgentProcess) => leader.start(),
+    isRestored: false,
   },
-])('a restore begins anew and succeeds if the leader $how meanwhile', async ({ lose, regain }) => {
-  onTestFailed(() => console.log(cluster.output()))
-  await client.put('/v1/kv/when', 'before')
-  // Incompressible, so that half of the archive is many entries of the log.
-  for (let at = 0; at < 10; at += 1) {
-    await client.api.request('PUT', `/v1/kv/random/${at}`, { body: randomBytes(300_000) })
-  }
-  const { body: archive } = await client.api.request('GET', '/v1/snapshot')
-  await client.put('/v1/kv/when', 'after')
-  const leader = await cluster.leader()
-  const written = async (): Promise<number> => {
-    const { Stats } = await leader.get<{ Stats: { raft: Record<string, string> } }>('/v1/agent/self')
-    return Number(Stats.raft['applied_index'])
-  }
-  const before = await written()
-  async function* halves(): AsyncGenerator<Buffer> {
-    yield archive.subarray(0, archive.length / 2)
-    await eventually('half of it is in the log', async () => (await written()) > before + 10)
-    await lose(leader)
-    yield archive.subarray(archive.length / 2)
-  }
-  const reply = await client.api.request('PUT', '/v1/snapshot', { body: Readable.from(halves()) })
-  expect([reply.status, reply.body.toString()]).toEqual([200, ''])
-  expect(await read('when')).toBe('before')
-  await regain(leader)
-  await cluster.leader()
-})
+])(
+  'if the leader $how during a restore, it begins anew: $isRestored',
+  async ({ lose, regain, isRestored }) => {
+    onTestFailed(() => console.log(cluster.output()))
+    await client.put('/v1/kv/when', 'before')
+    // Incompressible, so that half of the archive is many entries of the log.
+    for (let at = 0; at < 10; at += 1) {
+      await client.api.request('PUT', `/v1/kv/random/${at}`, { body: randomBytes(300_000) })
+    }
+    const { body: archive } = await client.api.request('GET', '/v1/snapshot')
+    await client.put('/v1/kv/when', 'after')
+    const leader = await cluster.leader()
+    const written = async (): Promise<number> => {
+      const { Stats } = await leader.get<{ Stats: { raft: Record<string, string> } }>('/v1/agent/self')
+      return Number(Stats.raft['applied_index'])
+    }
+    const before = await written()
+    async function* halves(): AsyncGenerator<Buffer> {
+      yield archive.subarray(0, archive.length / 2)
+      await eventually('half of it is in the log', async () => (await written()) > before + 10)
+      await lose(leader)
+      yield archive.subarray(archive.length / 2)
+    }
+    const reply = await client.api.request('PUT', '/v1/snapshot', { body: Readable.from(halves()) })
+    await regain(leader)
+    await cluster.leader()
+    const inDoubt = [500, expect.stringContaining('may or may not have been carried out')]
+    expect([reply.status, reply.body.toString()]).toEqual(isRestored ? [200, ''] : inDoubt)
+    expect(await read('when')).toBe(isRestored ? 'before' : 'after')
+  },
+)
 
 test('a truncated or modified backup is rejected with an error message, and nothing changes', async () => {
   onTestFailed(() => console.log(cluster.output()))
