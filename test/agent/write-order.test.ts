@@ -1,3 +1,4 @@
+import { Readable } from 'node:stream'
 import { expect, test } from 'vitest'
 import { writeOrder } from '../../src/agent/write-order.ts'
 import { Cancellation } from '../../src/base/cancellation.ts'
@@ -10,11 +11,11 @@ import { settle } from '../support/settle.ts'
 
 const done: ApiReply = { status: 200, headers: {}, body: Buffer.from('true') }
 
-function agent() {
+function agent(reply = done) {
   const clock = new ManualClock()
   const sent: { readonly request: ClassifiedRequest; readonly finish: () => void }[] = []
   const handler = writeOrder({ clock, elsewhere: ({ scope }) => scope.datacenter })(
-    (request) => new Promise((resolve) => sent.push({ request, finish: () => resolve(done) })),
+    (request) => new Promise((resolve) => sent.push({ request, finish: () => resolve(reply) })),
   )
   const write = (line: string, namespace?: string) => {
     const [method = '', target = ''] = line.split(' ')
@@ -100,4 +101,14 @@ test('beyond 1,024 abandoned writes, a write ends with its caller', () => {
   const { sent, write } = agent()
   for (let at = 0; at <= 1_024; at++) write(`PUT /v1/kv/${at}.`).disconnect()
   expect(sent.findIndex(({ request }) => request.cancellation.cancelled)).toBe(1_024)
+})
+
+test('a streamed reply ends with its reader', async () => {
+  const { sent, write } = agent({ ...done, stream: Readable.from([]) })
+  const { reply, disconnect } = write('PUT /v1/txn')
+  sent[0]?.finish()
+  await reply
+  expect(sent[0]?.request.cancellation.cancelled).toBe(false)
+  disconnect()
+  expect(sent[0]?.request.cancellation.cancelled).toBe(true)
 })

@@ -175,11 +175,17 @@ test('the answer says when a host is silent', async () => {
     Service: { Service: 'app' },
   })
   await host.kill()
-  const missingOf = async (service: string) =>
-    (await send(server, `/v1/catalog/key-consumers/a?nodes-of=${service}`, management)).headers.get(
+  const withoutNodes = await newToken(readAll.replace('node_prefix ""', 'node "server"'))
+  const missingOf = async (service: string, token = management) =>
+    (await send(server, `/v1/catalog/key-consumers/a?nodes-of=${service}`, token)).headers.get(
       'x-proconsul-nodes-missing',
     )
-  const [list, ...missing] = await Promise.all([catalog.consumers('db'), missingOf('app'), missingOf('db')])
+  const [list, ...missing] = await Promise.all([
+    catalog.consumers('db'),
+    missingOf('app'),
+    missingOf('db'),
+    missingOf('app', withoutNodes.SecretID),
+  ])
   expect(list).toEqual({ consumers: [], isIncomplete: true, agentsUnreached: 1 })
-  expect(missing).toEqual(['host', ''])
+  expect(missing).toEqual(['host', '', ''])
 })

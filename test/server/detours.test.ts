@@ -15,8 +15,10 @@ import { classify } from '../support/routes.ts'
 /**
  * `rejects`: a firewall refuses the new connection of the probes, and silences the open one.
  * `breaks`: the request arrives, but the connection breaks before the reply.
+ * `holds`: the server has no leader for 5 s, and then executes the request.
+ * `stops`: the server has answered a probe, but refuses the request.
  */
-type Fault = 'refuses' | 'drops' | 'rejects' | 'breaks'
+type Fault = 'refuses' | 'drops' | 'rejects' | 'breaks' | 'holds' | 'stops'
 type Name = 'a' | 'b' | 'c'
 
 const unreachable = 'Remote DC has no server currently reachable'
@@ -40,13 +42,16 @@ function linkOf(from: string, ifRejected: Fault): AgentLink {
     const fault = given === 'rejects' ? ifRejected : given
     const isProbe = sent.path === probePath
     if (!isProbe) paths.push(`${from}>${address}`)
-    if (fault === 'refuses') throw new LinkLost(address, { unsent: true })
+    if (fault === 'refuses' || (fault === 'stops' && !isProbe)) throw new LinkLost(address, { unsent: true })
     if (fault === 'drops')
       return new Promise((resolve, reject) => {
         hangUps.add(() => reject(new LinkLost(address, { unsent: false })))
         sent.cancellation.onCancel(() => resolve(replyOf(failure('api.cancelled'))))
       })
+    if (fault === 'stops') return text('"leader"')
+    if (fault === 'holds' && isProbe) return text('""')
     if (address === 'west' && !isProbe) arrived.push(sent)
+    if (fault === 'holds') await new Promise<void>((resolve) => clock.after(5_000, resolve))
     const commit = { cluster: 'w', position: 1 }
     const reply =
       address === 'west' ? { ...text('west'), commit } : await east[address as Name].handle(classify(sent))
@@ -175,6 +180,31 @@ test('a neighbour of 0.11.0 is not asked, because it would answer for its own da
   members = members.map((member) => ({ ...member, formatLevel: 10 }))
   faults['a>west'] = 'refuses'
   expect(await send()).toBe(unreachable)
+})
+
+test('a write that a server without a leader still holds takes no detour', async () => {
+  aliveInWest.push({ address: 'west-2' })
+  await send()
+  faults = { 'a>west': 'holds', 'a>west-2': 'stops' }
+  expect(await write('stamped')).toBe('west')
+  expect(paths.slice(1)).toEqual(['a>west', 'a>west-2'])
+})
+
+test('a write that the neighbour may have delivered takes no third path', async () => {
+  faults['a>west'] = 'refuses'
+  await send()
+  faults['b>west'] = 'breaks'
+  expect(await send(classify(apiRequest('PUT', '/v1/session/renew/a')))).toBe(unreachable)
+})
+
+test('an upload that cannot be read again takes no detour', async () => {
+  faults['a>west'] = 'refuses'
+  await send()
+  faults['a>b'] = 'refuses'
+  const stream = { isSpent: true, async *[Symbol.asyncIterator]() {} }
+  paths = []
+  await send(classify({ ...apiRequest('PUT', '/v1/snapshot'), stream }))
+  expect(paths).toEqual(['a>b'])
 })
 
 describe.each(['stamped', 'always', 'after-loss', 'never'] as const)(

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { ForwardingHealth, LinkLost } from '../../src/agent/link/index.ts'
+import { ForwardingHealth, LinkLost, receiptKeyOf } from '../../src/agent/link/index.ts'
 import {
   type ApiHandler,
   type ApiReply,
@@ -7,7 +7,7 @@ import {
   apiRequest,
   replyOf,
 } from '../../src/ports/request.ts'
-import type { Commit } from '../../src/ports/stamp.ts'
+import type { Commit, Stamp } from '../../src/ports/stamp.ts'
 import { codeOf } from '../../src/base/error-code.ts'
 import { ServerDirectory } from '../../src/agent/membership/server-directory.ts'
 import { serverHandler } from '../../src/server/handler.ts'
@@ -226,4 +226,28 @@ test('a follower does not forward what another follower has forwarded', async ()
   const [first, second] = [follower(done), follower(done)]
   await first.handler(apiRequest('PUT', '/v1/kv/a'))
   expect(codeOf(await second.handler(first.sent[0] as ApiRequest))).toBe('raft.not-leader')
+})
+
+test('a new leader withdraws what it has forwarded in doubt, and then needs no more stamps', async () => {
+  const requests: ApiRequest[] = []
+  const status = { role: 'follower', leader: 'a', leaderAddress: 'a:8300' }
+  const answer = (reply: ApiReply) => async (request: ApiRequest) => (requests.push(request), reply)
+  const timeOut = answer(replyOf(failure('link.timeout', { seconds: 60 })))
+  const parts = {
+    raft: { status: () => status, onStatus: () => () => {} },
+    link: { request: (_: string, request: ApiRequest) => timeOut(request) },
+    servers: new ServerDirectory(),
+    health: new ForwardingHealth(new ManualClock()),
+    commit: () => ({ cluster: 'ours', position: 1 }),
+    clock: new ManualClock(),
+    api: answer({ ...done, hasReceipt: true }),
+  }
+  const handler = classified(serverHandler(parts as never, { holdMs: 7_000 }))
+  for (const role of ['follower', 'leader', 'leader']) {
+    status.role = role
+    await handler(apiRequest('PUT', '/v1/kv/a'))
+  }
+  const inDoubt = requests[0] as ApiRequest & { stamp: Stamp }
+  const key = receiptKeyOf(inDoubt, inDoubt.stamp)
+  expect(requests.map(({ stamp }) => stamp?.withdrawn)).toEqual([[], [key], undefined])
 })

@@ -1,11 +1,13 @@
 import { Server, ServerCredentials } from '@grpc/grpc-js'
 import { expect, onTestFinished, test } from 'vitest'
-import { AgentLink, LinkService } from '../../../src/agent/link/index.ts'
+import { AgentLink, LinkService, receiptKeyOf, Stamps } from '../../../src/agent/link/index.ts'
 import { silentLogger as log } from '../../../src/base/logger.ts'
 import { apiRequest, type ApiRequest } from '../../../src/ports/request.ts'
 import { plainText } from '../../../src/rpc/credentials.ts'
 
-const stamp = { id: 'a', cluster: 'ours', position: 2 ** 40, isRetry: true, withdrawn: [] }
+/** A key may have any bytes. */
+const withdrawn = ['\u0000\u00FF'.repeat(8)]
+const stamp = { id: 'a', cluster: 'ours', position: 2 ** 40, isRetry: true, withdrawn }
 const write = apiRequest('PUT', '/v1/kv/a')
 
 async function connect(server: Server) {
@@ -39,4 +41,14 @@ test('the link carries stamps, and tells with every reply what to stamp the next
     commit: { cluster: 'ours', position: 2 },
   })
   expect(received).toEqual([undefined, stamp])
+})
+
+test('a receipt settles only the writes that were in doubt when its stamp was made', () => {
+  const stamps = new Stamps(() => stamp)
+  const [first, second] = [stamps.make(), stamps.make()]
+  stamps.noteInDoubt(write, first)
+  const third = stamps.make()
+  stamps.noteInDoubt(write, second)
+  stamps.noteReceipt(third)
+  expect(stamps.make().withdrawn).toEqual([receiptKeyOf(write, second)])
 })

@@ -1,6 +1,10 @@
 import { describe, expect, test } from 'vitest'
 import { eventually } from '../../support/eventually.ts'
 import { shutdownReason } from '../../../src/base/rules/maintenance.ts'
+import { hostHeader } from '../../../src/features/cluster-services/leader-handlers.ts'
+import { ownerPrefix } from '../../../src/features/cluster-services/routes.ts'
+import type { StampGuard } from '../../../src/ports/stamp.ts'
+import { ask } from '../../support/api-world.ts'
 import { clusterWorld } from './world.ts'
 
 const maintain = (id: string, reason: string): string =>
@@ -64,3 +68,21 @@ test('a host whose cluster services are in other namespaces cannot drain the ser
   })
   expect(world.local.checks().size).toBe(0)
 })
+
+test.each([
+  [false, 0],
+  [true, 1],
+])(
+  'ending no maintenance, as a retry: %s, writes %d entries, against a late first attempt',
+  async (needsEntry, count) => {
+    const { register, registry, leader } = await clusterWorld()
+    await register('a', '10.1.0.7')
+    const before = registry.index
+    const guard: StampGuard = { needsEntry, propose: (append) => append() }
+    const line = `PUT ${ownerPrefix}service/maintenance/a?enable=false`
+    const { status } = await ask((request) => leader({ ...request, guard }), line, {
+      headers: { [hostHeader]: '-' },
+    })
+    expect([status, registry.index - before]).toEqual([200, count])
+  },
+)

@@ -362,3 +362,11 @@ test('a refused write withdraws nothing, so that strangers cannot fill the log',
   expect((await leader.stamp(create, '', 'unknown').deliver({ withdrawn })).status).toBe(403)
   expect(leader.lastIndex).toBe(before)
 })
+
+test('a write that has run keeps its receipt when it is withdrawn', async () => {
+  const leader = new Leader()
+  const early = leader.stamp('PUT /v1/kv/a', 'blue')
+  const { appliedIndex = 0 } = await early.first()
+  await leader.stamp('PUT /v1/kv/a', 'green').deliver({ withdrawn: [early.key] })
+  expect(leader.lastIndex).toBe(appliedIndex + 1)
+})
