@@ -83,26 +83,22 @@ const twoClustersAt = async (agent: AgentProcess): Promise<string | undefined> =
 test('one that founds a second cluster gets no requests, refuses them once it knows, and joins by the manual', async () => {
   const flags = ['-server', '-bootstrap-expect=1', `-data-dir=${second.dataDir}`]
   const joining = new AgentProcess(second.host, second.name, [...flags, `-retry-join=${first.host}`])
-  const alone = new AgentProcess(second.host, second.name, flags)
   // At its old gossip ports, the others might reach it first, and then it would join them.
-  const founder = new AgentProcess(second.host, second.name, [
+  const alone = new AgentProcess(second.host, second.name, [
     ...flags,
     '-serf-lan-port=8311',
     '-serf-wan-port=8312',
   ])
-  onTestFinished(() => Promise.all([joining, alone, founder].map((each) => each.kill())).then(() => {}))
+  onTestFinished(() => Promise.all([joining, alone].map((each) => each.kill())).then(() => {}))
   await second.kill()
   rmSync(second.dataDir, { recursive: true })
-  for (const agent of [founder, alone]) {
-    await founder.kill()
-    await agent.start()
-    await eventually(
-      'it has founded a cluster',
-      async () =>
-        (await agent.get<{ Member: { Tags: { cluster?: string } } }>('/v1/agent/self')).Member.Tags.cluster,
-    )
-  }
-  await first.api.request('PUT', `/v1/agent/join/${alone.host}`)
+  await alone.start()
+  await eventually(
+    'it has founded a cluster',
+    async () =>
+      (await alone.get<{ Member: { Tags: { cluster?: string } } }>('/v1/agent/self')).Member.Tags.cluster,
+  )
+  await first.api.request('PUT', `/v1/agent/join/${alone.host}:8311`)
   await eventually('it yields', async () => (await twoClustersAt(alone))?.includes('rejects requests'))
   await eventually('the others report it', async () => (await twoClustersAt(first))?.includes(alone.name))
   await expect(alone.put('/v1/kv/lost')).rejects.toThrow('has bootstrapped an empty cluster')
@@ -124,7 +120,7 @@ test('if only an empty server runs, it refuses, and a client agent keeps its ans
   expect(await verdictsOf(client)).toEqual(allRight)
   await Promise.all(cluster.servers.map((server) => server.kill()))
   await restartEmpty(first)
-  await first.put(`/v1/agent/join/${client.host}`)
+  await first.api.request('PUT', `/v1/agent/join/${client.host}`)
   expect(await Promise.all([verdictsOf(first), verdictsOf(client)])).toEqual([
     ['unknown', 'unknown', 'unknown'],
     ['right', 'right', 'unknown'],

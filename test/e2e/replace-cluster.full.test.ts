@@ -96,10 +96,8 @@ async function expectToUse(app: AgentProcess, leader: AgentProcess): Promise<voi
   })
 }
 
-const bansOther = ({ dataDir }: AgentProcess): Promise<unknown> =>
-  eventually('the client bans the other cluster', () =>
-    readFileSync(join(dataDir, 'serf/cluster.json'), 'utf8').includes('"excluded":["'),
-  )
+const selfOf = async (agent: AgentProcess): Promise<string> =>
+  (await asRoot(agent).request('GET', '/v1/agent/self')).body.toString()
 
 /** Repeats `request` until the returned function is called. */
 function traffic(request: () => Promise<unknown>): () => Promise<void> {
@@ -179,16 +177,17 @@ test('a client with the retry_join of green moves when blue stops, although the 
   await start(green)
   await put(green, 'kv/ready', true)
   await asRoot(blue).request('PUT', `/v1/agent/join/${green.host}`)
-  await bansOther(app)
-  const reportsMove = async () =>
-    (await asRoot(app).request('GET', '/v1/agent/self')).body.includes('cluster-changed')
+  await eventually('the client reports its join address', async () =>
+    (await selfOf(app)).includes('two-clusters'),
+  )
+  const reportsMove = async () => (await selfOf(app)).includes('cluster-changed')
   expect(await reportsMove()).toBe(false)
   await blue.kill('SIGTERM')
   await expectToUse(app, green)
   await eventually('the client reports its move', reportsMove)
 })
 
-test('a client moves when the operator keeps a server that has returned after a rebuild', async () => {
+test('a client moves when the operator adopts it at a server that has returned after a rebuild', async () => {
   const [old, rebuilt, app] = [server('old', 1), server('rebuilt', 2), client('app', 7)]
   await start(old)
   await createHostToken(old)
@@ -199,7 +198,11 @@ test('a client moves when the operator keeps a server that has returned after a 
   await start(rebuilt, [], snapshot)
   await expectToUse(app, rebuilt)
   await start(old, [rebuilt])
-  await bansOther(app)
+  const uses = await eventually(
+    'it names its cluster',
+    async () => /"uses":"(\w+)"/.exec(await selfOf(app))?.[1],
+  )
+  await put(old, `operator/adoption/${uses}`, true)
   await rebuilt.kill('SIGTERM')
   await expectToUse(app, old)
 })
