@@ -1959,7 +1959,7 @@ export interface Endpoints {
   'PUT /v1/namespace': {
     path: Record<string, never>
     query: {
-      /** Writes only if this is its `ModifyIndex`. With 0, only if it does not exist. */
+      /** Writes only if this is its `ModifyIndex`. With 0, only if it does not exist. A leader of 0.11.0 ignores it. */
       cas?: number
       dc?: string
     }
@@ -1973,7 +1973,7 @@ export interface Endpoints {
       name: string
     }
     query: {
-      /** Writes only if this is its `ModifyIndex`. With 0, only if it does not exist. */
+      /** Writes only if this is its `ModifyIndex`. With 0, only if it does not exist. A leader of 0.11.0 ignores it. */
       cas?: number
       dc?: string
     }
@@ -5059,6 +5059,7 @@ export interface KeyVersion {
   WasHeld?: boolean
   /** When the current lock was acquired. */
   LockedAt?: string
+  /** Missing without ACLs, and if an expiry or the end of a session deleted the key. */
   Author?: Author
 }
 

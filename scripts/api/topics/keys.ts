@@ -49,7 +49,7 @@ const version = model('KeyVersion', 'A [version](../http-api.md#key-versions) of
   Deleted: flag('The write deleted the key.'),
   ...wasHeld,
   'LockedAt?': time('When the current lock was acquired.'),
-  'Author?': author,
+  'Author?': about(author, 'Missing without ACLs, and if an expiry or the end of a session deleted the key.'),
 })
 
 const content = model('KeyContent', 'What a key contained.', {
