@@ -11,7 +11,8 @@ export type Variables = Readonly<Record<string, string | undefined>>
 /** How many of the files come before `CONSUL_LOCAL_CONFIG`. Consul's image writes it into its folder, so later files win. */
 export function filesBeforeLocalConfig(files: readonly string[], variables: Variables): number {
   const folder = resolve(variables['CONSUL_CONFIG_DIR'] || '/consul/config')
-  return files.findIndex((file) => resolve(file) === folder) + 1
+  // The entrypoint names the folder, and the command often does so again.
+  return files.findLastIndex((file) => resolve(file) === folder) + 1
 }
 
 export function takeLocalConfig(variables: Variables, choices: Choices): void {

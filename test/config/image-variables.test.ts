@@ -23,6 +23,7 @@ test.each([
   [[], 'variable'],
   [[`-config-dir=${folder}/`], 'variable'],
   [[`-config-dir=${folder}`, `-config-file=${file}`], 'file'],
+  [[`-config-dir=${folder}`, `-config-dir=${folder}`], 'variable'],
   [['-node=flag'], 'flag'],
 ])("CONSUL_LOCAL_CONFIG wins only over the image's folder: %#", (flags, nodeName) => {
   const variables = { CONSUL_CONFIG_DIR: folder, CONSUL_LOCAL_CONFIG: '{"node_name": "variable"}' }
