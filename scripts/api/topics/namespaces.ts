@@ -44,7 +44,9 @@ const body = model(
 )
 const writing = { body, returns: namespace, headers: warnings }
 const cas = {
-  'cas?': integer('Writes only if this is its `ModifyIndex`. With 0, only if it does not exist. A leader of 0.11.0 ignores it.'),
+  'cas?': integer(
+    'Writes only if this is its `ModifyIndex`. With 0, only if it does not exist. A leader of 0.11.0 ignores it.',
+  ),
 }
 const conflict = { 409: '`cas` does not match.' }
 const parameters = { name: "The namespace's name." }

@@ -10,8 +10,8 @@ type Context = Pick<RegistryContext, 'registry' | 'defaultPolicy'>
 const namesMax = 10
 
 const adviceIfOpen = (namespace: string): string =>
-  `acl.default_policy is "allow", so anybody can read and change "${namespace}" unless a rule restricts them, and can delete it. ` +
-  'To prevent the deletion, give each token, including the anonymous one, operator = "read" outside the blocks. Or set the default policy to "deny".'
+  `acl.default_policy is "allow", so anybody can read and change "${namespace}", and delete it, unless a rule restricts them. ` +
+  'Restrict each token, including the anonymous one, or set the default policy to "deny".'
 
 const adviceIfClosed = (namespace: string): string =>
   `The tokens for people, metrics, DNS and alerts, and the agents' default tokens, need a namespace block to see "${namespace}"; without one, they miss its failures. ` +

@@ -4,6 +4,7 @@ import { isForced } from '../../api/query-string.ts'
 import type { RegistryContext } from '../../api/reading/registry-context.ts'
 import { waitFor } from '../../api/reading/wait-for.ts'
 import { emptyReply, errorReply, jsonReply } from '../../api/replies.ts'
+import type { Rights } from '../../api/rights.ts'
 import { badRequest, failure } from '../../base/failure.ts'
 import { level11 } from '../../base/format-level.ts'
 import { compareText } from '../../base/order.ts'
@@ -144,10 +145,23 @@ export async function deleteNamespace(context: NamespaceContext, call: Call): Pr
   requireValidName(name)
   if (name === defaultNamespace)
     throw badRequest('The namespace default cannot be deleted; delete its keys and services instead')
+  if (context.defaultPolicy === 'allow') refuseIfRestrictedIn(name, call.rights)
   await refuseIfProductionTakesFrom(context, name)
   const command = { type: 'delete-namespace', name, force: isForced(query) } as const
   const { index, result } = await context.registry.write(command, undefined, request)
   return replayDeletion(context, call, { position: index, result })
+}
+
+/**
+ * The default policy `allow` gives `operator:write` to every token that has no rule for it. A token that may only read
+ * the keys of a namespace could then delete them all at once.
+ */
+function refuseIfRestrictedIn(namespace: string, rights: Rights): void {
+  const [authorizer, token] = [rights.authorizerIn(namespace), rights.accessorId]
+  if (!authorizer || token === undefined) return
+  for (const resource of ['key', 'service', 'session'] as const)
+    if (!authorizer.allowsAllBelow(resource, 'write', ''))
+      throw failure('access.denied', { token, permission: `${resource}:write`, name: '', namespace })
 }
 
 /**

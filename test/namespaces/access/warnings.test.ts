@@ -21,7 +21,7 @@ test.for([
   ['admin', 'deny', 'busy', ['i, j and 1 more.', 'DNS and alerts']],
   ['operator', 'deny', 'dev', [': their names need acl:read.', 'DNS and alerts']],
   ['admin', 'allow', 'prod', ['anybody can read and change "prod"']],
-  ['admin', 'allow', 'prod', ['operator = "read" outside the block']],
+  ['admin', 'allow', 'prod', ['including the anonymous one']],
   ['admin', 'deny', 'prod', ['people, metrics']],
   ['admin', 'deny', 'prod', ['operator:write can delete']],
 ] as const)(
