@@ -21,6 +21,7 @@ const watch = {
   name: 'ops',
   for: '1s',
   filter: 'Node == outside',
+  conditions: false,
   token,
   http_handler_config: http,
 }
