@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { floorLevel, level11 } from '../../src/base/format-level.ts'
 import { ask, registryWorld } from '../support/api-world.ts'
 import { newStore } from '../support/new-store.ts'
@@ -41,4 +41,13 @@ test.each([
   for (const chunk of registry.state.snapshot()) restoring.add(chunk)
   restoring.finish(registry.state.applied)
   expect(['a/lease', 'a/plain'].map((key) => store.kvVersions(key).run().value[0]?.wasHeld)).toEqual(held)
+})
+
+test('below level 11, the log has no condition, which servers of 0.11.0 would ignore', async () => {
+  const { api, registry } = worldAt(floorLevel)
+  const write = vi.spyOn(registry, 'write')
+  await ask(api, 'DELETE /v1/kv/shop/?recurse&cas=1')
+  expect(write.mock.calls.map(([command]) => command)).toEqual([
+    { type: 'kv-delete', key: 'shop/', recurse: true },
+  ])
 })

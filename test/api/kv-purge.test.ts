@@ -93,3 +93,9 @@ test('a purge needs key:write on all that it erases, a name, and format level 11
   expect(isInBackup()).toBe(true)
   expect(world.registry.state.schema.levelOf('kv-purge')).toBe(level11)
 })
+
+test('a purge of one key keeps the versions of keys that begin with its name', async () => {
+  const { world } = await worldWithSecrets()
+  await world.ask('DELETE /v1/kv-purge/app')
+  expect((await world.ask('GET /v1/kv/app/overwritten?history')).json).toHaveLength(2)
+})

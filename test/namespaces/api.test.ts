@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { floorLevel, level11 } from '../../src/base/format-level.ts'
 import { namespaceJson } from '../../src/namespaces/api/json.ts'
 import { namespaceTable } from '../../src/state/namespaces/table.ts'
@@ -45,6 +45,7 @@ test.each([floorLevel, level11])(
   async (level) => {
     const { api, registry } = registryWorld()
     registry.apply({ type: 'raise-format-level', level })
+    const write = vi.spyOn(registry, 'write')
     const put = (target: string, Description: string) =>
       ask(api, `PUT /v1/namespace${target}`, { body: { Name: 'dev', Description } })
     const { ModifyIndex } = (await put('?cas=0', 'first')).json as { ModifyIndex: number }
@@ -55,6 +56,8 @@ test.each([floorLevel, level11])(
     expect((await ask(api, 'GET /v1/namespace/dev')).json).toMatchObject({ Description: 'second' })
     expect(await ask(api, 'PUT /v1/namespace?cas=0', { body: { Name: 'default' } })).toMatchObject(conflict)
     expect((await ask(api, 'PUT /v1/namespace/default?cas=1', { body: {} })).status).toBe(200)
+    // Servers of 0.11.0 would ignore it in the log, and apply what the others refuse.
+    expect(write.mock.calls.some(([command]) => 'cas' in command)).toBe(level === level11)
   },
 )
 

@@ -1,6 +1,7 @@
 import { beforeEach, describe, expect, test } from 'vitest'
 import { keepAccess } from '../../../src/features/acl/access-keeper.ts'
 import { builtInPolicies } from '../../../src/access/built-in.ts'
+import { markOwnRecords } from '../../../src/access/origin.ts'
 import type { AclConfig } from '../../../src/features/acl/settings.ts'
 import { anonymousAccessorId } from '../../../src/base/failure.ts'
 import { floorLevel } from '../../../src/base/format-level.ts'
@@ -165,16 +166,18 @@ const copiedUpTo = (index: number) => ({
   failure: undefined,
 })
 
-test.each([
+test.each<[string, object, string[], wasPrimary?: boolean]>([
   ['goes without token replication', {}, []],
   ['stays with token replication', { tokens: copiedUpTo(0) }, [anonymousAccessorId]],
   ['stays until a primary has responded', { policies: copiedUpTo(0) }, [anonymousAccessorId]],
-])("the mark of a secondary's complete copy %s", async (_, tables, marks) => {
+  ["stays if it is a former primary's own token", {}, [anonymousAccessorId], true],
+])("the mark of a secondary's complete copy %s", async (_, tables, marks, wasPrimary) => {
   const tokens = [aToken({ accessorId: anonymousAccessorId }), aToken({ accessorId: 'other' })]
   // Below level 6, the mark stayed in any case.
   registry = Object.assign(new LocalRegistry(5), { nowMs: () => clock.nowMs() })
   registry.apply({ type: 'change-access', set: { tokens }, remove: {} })
   registry.apply({ type: 'raise-format-level', level: floorLevel })
+  if (wasPrimary) await markOwnRecords(registry)
   const replication = { policies: copiedUpTo(1), roles: copiedUpTo(1), ...tables }
   const config = { primaryDatacenter: 'other', acl: { enabled: true } as AclConfig }
   const task = keepAccess({ registry, clock, log: silentLogger, replication }, config)

@@ -128,3 +128,10 @@ test("the rights of a primary's anonymous token count as its own", async () => {
   })
   expect(await here.follow('east', 'shared')).toContain(anonymousAccessorId)
 })
+
+test('a token that has expired is no loss', async () => {
+  const here = new Datacenter()
+  await here.lead()
+  here.add({ tokens: [aToken({ accessorId: 'old-token', expiresAtMs: here.registry.nowMs() - 1 })] })
+  expect(await here.follow('east', 'shared')).toBe('')
+})

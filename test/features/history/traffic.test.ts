@@ -10,7 +10,7 @@ import { changeOverrides, type OverrideChange } from '../../../src/features/over
 import { entryOf } from '../../../src/server/machine.ts'
 import { authorOf, type Command } from '../../../src/state/index.ts'
 import { runWith } from '../../cli/fake-environment.ts'
-import { aclWorld } from '../../support/acl-world.ts'
+import { aclWorld, managementId } from '../../support/acl-world.ts'
 import { ask, registryWorld } from '../../support/api-world.ts'
 import { routes } from '../../support/routes.ts'
 import { crash, HistoryWorld, instance, limitTo } from './world.ts'
@@ -147,6 +147,7 @@ test('changes are selected by service, node, time and filter', async () => {
   expect(await kinds('service=other')).toBe('entry')
   expect(await kinds('node=n1')).toBe('override')
   expect(await kinds('limit=1&filter=Kind!=override')).toBe('intention')
+  expect(await kinds('search=disk')).toBe('override')
   expect(await kinds('since=1h')).toBe('')
 })
 
@@ -166,6 +167,9 @@ test('a reader sees the changes of what it may read, and authors only with acl:r
   const byAuthor = `filter=${encodeURIComponent('Author.AccessorID != ""')}`
   expect(await seen(`${db} acl = "read"`, byAuthor)).toHaveLength(2)
   expect(await seen(db, byAuthor)).toEqual([])
+  expect(await seen(`${db} acl = "read"`, `search=${managementId}`)).toHaveLength(2)
+  expect(await seen(db, `search=${managementId}`)).toEqual([])
+  expect(await seen(db, 'search=disk')).toEqual([])
   expect(await changes('', '')).toEqual([])
 })
 
@@ -292,4 +296,19 @@ test('the commands print changes of traffic, and an exit code without an output'
   registry.apply(crash('api-1', { cause: 'crashed', output: '', exitCode: 3 }))
   expect(await health('services', '-failing')).toContain('crashed on n1 with exit code 3')
   expect(await health('history', '-service=api')).toContain('crashed with exit code 3')
+})
+
+test('the changes before an incident omit the deployments and overrides that a reader may not see', async () => {
+  const { world, told, changes, tokenWith } = api()
+  await told('PUT /v1/catalog/override', drainWeb)
+  const target = `GET /v1/internal/ui/changes-before?at=${(await changes())[0]?.Time}`
+  const counts = async (secret?: string): Promise<number[]> => {
+    const { Health, Traffic } = (await world.ask(target, '', secret)).json as Record<
+      'Health' | 'Traffic',
+      object[]
+    >
+    return [Health.length, Traffic.length]
+  }
+  expect(await counts()).not.toContain(0)
+  expect(await counts(await tokenWith('service "db" { policy = "read" }'))).toEqual([0, 0])
 })
