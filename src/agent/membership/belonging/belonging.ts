@@ -6,15 +6,17 @@ import type { Logger } from '../../../base/logger.ts'
 import { formatAddress } from '../../../base/net/address.ts'
 import type { GossipPool, JoinRules, Meeting, PoolMember } from '../../../gossip/index.ts'
 import type { ServerDirectory } from '../server-directory.ts'
-import { publishTag, serverOf, shortId, usesTag, type ServerMember } from '../tags.ts'
+import { publishTag, refuseMember, serverOf, shortId, usesTag, type ServerMember } from '../tags.ts'
 import { decide, type Decision, type Situation } from './decide.ts'
 import type { Home, HomeFile } from './home-file.ts'
 import { leading, sightingIn, type Sighting } from './sighting.ts'
 
-type Pool = Pick<GossipPool, 'members' | 'size' | 'self' | 'setTags' | 'sayFarewell' | 'expel'>
+type Pool = Pick<GossipPool, 'members' | 'self' | 'setTags' | 'sayFarewell' | 'expel'>
 
 interface BelongingParts {
-  readonly directory: Pick<ServerDirectory, 'alive' | 'changes' | 'reached'>
+  readonly directory: Pick<ServerDirectory, 'alive' | 'byId' | 'changes' | 'reached'>
+  /** Its gossip port and datacenter. Join addresses may lead to other datacenters, or to a WAN port. */
+  readonly place: Parameters<typeof refuseMember>[1]
   readonly file: HomeFile
   readonly isServer: boolean
   readonly log: Logger
@@ -25,9 +27,6 @@ const saveHeardEveryMs = 600_000
 
 export const copyRefused = (address: string): string =>
   `this agent does not use the copy of its server at ${address}; start the original, or run "proconsul join" with the copy's address`
-
-const sightingsIn = (meetings: readonly Meeting[]): Sighting[] =>
-  meetings.flatMap((each) => sightingIn(each) ?? [])
 
 export class Belonging {
   /** Notified when another cluster shows itself to an agent without servers, which should then try its join addresses. */
@@ -40,6 +39,8 @@ export class Belonging {
   isOpen: boolean
   /** An empty server must not found a cluster while a join address has shown one that it has not entered yet. */
   isUndecided = false
+  /** Some attempt to join has found a cluster that this agent did not follow, but may follow later. */
+  hasDeclined = false
   readonly #parts: BelongingParts
   #pool: Pool | undefined
   #stored: () => string | undefined = () => undefined
@@ -67,7 +68,13 @@ export class Belonging {
   /** The returned function saves when a server last replied. */
   follow(pool: Pool): () => Promise<void> {
     this.#pool = pool
-    return async () => this.#home && this.#parts.file.save({ ...this.#home, heardAtMs: this.#heardAtMs })
+    return async () => {
+      const { file } = this.#parts
+      // Without `retry_join`, an agent that has left starts alone.
+      const isAlone = file.entries.length === 0 && pool.self().status !== 'alive'
+      if (this.#home)
+        await file.save({ ...this.#home, heardAtMs: this.#heardAtMs, ...(isAlone && { servers: [] }) })
+    }
   }
 
   get clusterId(): string | undefined {
@@ -96,6 +103,11 @@ export class Belonging {
     return this.#servers.find((server) => server.id === id)
   }
 
+  /** Why a member is not of this datacenter's LAN pool, whatever its cluster. */
+  refuseOutsider(member: PoolMember): string | undefined {
+    return refuseMember(member, this.#parts.place)
+  }
+
   /** Call for each message from a server of this cluster. */
   noteReply(cluster: string): void {
     if (cluster !== this.#home?.cluster) return
@@ -114,7 +126,7 @@ export class Belonging {
   /** Sees the state of an agent that has called, or that gossip has asked. */
   meet(meeting: Meeting): void {
     if (this.hasServers || (!this.#home && !this.isOpen) || (this.#home && this.#parts.isServer)) return
-    const sightings = sightingsIn([meeting]).map((each) => ({ ...each, isNamed: !this.#home }))
+    const sightings = this.#sightingsIn([meeting]).map((each) => ({ ...each, isNamed: !this.#home }))
     const decision = decide(this.#situation(false), sightings)
     // What the join addresses lead to says more.
     if (decision.action === 'follow' || !this.#objection) this.#carryOut(decision)
@@ -122,29 +134,32 @@ export class Belonging {
 
   /** For one attempt with the join addresses. */
   joinRules(): JoinRules {
-    const { entries } = this.#parts.file
-    // Gossip tries its saved members during the first attempt. An agent that has left starts alone.
-    const isAlone = entries.length === 0 && (this.#pool?.size() ?? 0) <= 1
-    const asksOwn = this.#hasTried && !isAlone && !this.hasServers && !this.#isRepointed
+    const { file, directory } = this.#parts
+    // Gossip tries its saved members during the first attempt.
+    const asksOwn = this.#hasTried && !this.hasServers && !this.#isRepointed
     this.#hasTried = true
     const noteUndecided = (answers: readonly Meeting[]): void => {
-      this.isUndecided = this.clusterId === undefined && sightingsIn(answers).length > 0
+      this.isUndecided = this.clusterId === undefined && this.#sightingsIn(answers).length > 0
     }
     return {
       // An outdated join address must not hide our servers.
-      also: asksOwn ? (this.#home?.servers ?? []) : [],
+      also: asksOwn ? (this.#home?.servers ?? this.#founders()) : [],
       see: (answer) => void (this.isUndecided || noteUndecided([answer])),
       judge: (answers, hasOthers) => {
         this.isOpen = !hasOthers
         // An agent without `retry_join` has its servers' last addresses instead.
-        const sightings = sightingsIn(answers).map((each) => ({
-          ...each,
-          isNamed: each.isNamed || entries.length === 0,
-        }))
-        for (const { servers, isNamed } of sightings)
-          if (isNamed) this.#parts.directory.reached.notify(servers)
+        const isNamed = ({ isNamed: isListed, servers }: Sighting): boolean =>
+          isListed ||
+          file.entries.length === 0 ||
+          (this.#awaitsFounding && servers.some(({ id }) => directory.byId(id)))
+        const sightings = this.#sightingsIn(answers).map((each) => ({ ...each, isNamed: isNamed(each) }))
+        for (const each of sightings) if (each.isNamed) directory.reached.notify(each.servers)
+        // The join addresses may no longer lead to what this agent has objected to.
+        if (this.#objection?.action !== 'stay' || this.#objection.sighting.isNamed)
+          this.#objection = undefined
         const mayChange = !this.hasData && !(this.#home && this.#parts.isServer)
         if (mayChange) this.#carryOut(decide(this.#situation(asksOwn), sightings))
+        this.hasDeclined ||= mayChange && sightings.some(({ cluster }) => cluster !== this.clusterId)
         noteUndecided(answers)
       },
     }
@@ -153,12 +168,28 @@ export class Belonging {
   /** For an operator's `join`. Only with `move` does the agent leave servers that are running. */
   commandRules(move: boolean): JoinRules {
     const judge = (answers: readonly Meeting[]): void => {
-      const sighting = leading(sightingsIn(answers))
+      const sighting = leading(this.#sightingsIn(answers))
       if (!sighting || this.hasData || (this.hasServers && !move)) return
       if (sighting.cluster === this.clusterId) this.#change({ copy: undefined })
       else this.#enter(sighting, 'was named in a join command')
     }
     return { judge }
+  }
+
+  #sightingsIn(meetings: readonly Meeting[]): Sighting[] {
+    const isInside = (member: PoolMember): boolean => this.refuseOutsider(member) === undefined
+    return meetings.flatMap((each) => sightingIn({ ...each, members: each.members.filter(isInside) }) ?? [])
+  }
+
+  get #awaitsFounding(): boolean {
+    return !this.#home && !this.#parts.isServer
+  }
+
+  /** The servers that a new client agent has met before they had a cluster. Its join addresses may be clients like itself. */
+  #founders(): string[] {
+    const isFounder = ({ status, tags }: PoolMember): boolean =>
+      status !== 'left' && this.#parts.directory.byId(tags['id'] ?? '') !== undefined
+    return this.#awaitsFounding && this.#pool ? this.#pool.members().filter(isFounder).map(formatAddress) : []
   }
 
   get #isRepointed(): boolean {

@@ -10,7 +10,7 @@ import { WaitingAgents } from './waiting-agents.ts'
 interface GateParts {
   readonly belonging: Pick<
     Belonging,
-    'clusterId' | 'hasData' | 'hasServers' | 'isOpen' | 'copy' | 'cues' | 'meet'
+    'clusterId' | 'hasData' | 'hasServers' | 'isOpen' | 'copy' | 'cues' | 'meet' | 'refuseOutsider'
   >
   readonly directory: Pick<ServerDirectory, 'refused' | 'alive'>
   readonly clock: Clock
@@ -39,6 +39,8 @@ export class Gates implements ClusterRules {
 
   refuseMember(member: PoolMember): string | undefined {
     const { clusterId, copy, cues } = this.#parts.belonging
+    const outside = this.#parts.belonging.refuseOutsider(member)
+    if (outside) return outside
     const mark = clusterOf(member) ?? ''
     if (this.admits(mark)) return copy && serverOf(member)?.address === copy ? copyRefused(copy) : undefined
     // The pool that this agent has joined has just founded its cluster.
@@ -64,6 +66,9 @@ export class Gates implements ClusterRules {
   refuseState({ from, mark, members, isAnswer, isJoin }: Meeting): string | undefined {
     const { belonging, directory } = this.#parts
     const { clusterId, hasData, hasServers } = belonging
+    // Another datacenter is no rival, and no place to move to.
+    const outside = members.map((member) => belonging.refuseOutsider(member))
+    if (outside.length > 0 && !outside.includes(undefined)) return outside[0]
     const servers = members
       .flatMap((member) => serverOf(member) ?? [])
       .filter(({ cluster }) => cluster !== '')

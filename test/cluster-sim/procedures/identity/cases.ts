@@ -5,6 +5,7 @@
 import type { Procedure } from '../site.ts'
 import * as adoptions from './adoptions.ts'
 import * as neighbours from './neighbours.ts'
+import * as newcomers from './newcomers.ts'
 import { rebuilds } from './rebuilds.ts'
 import * as servers from './servers.ts'
 import * as wiped from './wiped-servers.ts'
@@ -28,6 +29,11 @@ export const unchangedCases: Cases = {
   'a client takes the copy of a single server only after join': neighbours.copyOfSingleServer,
   'a replaced server that returns under another name takes no client': neighbours.replacedServerReturns('s2'),
   'a machine image without node-id follows retry_join': neighbours.machineImage,
+  'servers find each other through clients that name only clients': newcomers.foundingThroughClients,
+  'a server of the last release calls a new client': newcomers.calledByLastRelease,
+  'a join address in another datacenter does not count': newcomers.joinAddressesOfTwoDatacenters,
+  'a client that was joined by hand is off during a rebuild': newcomers.joinedByHandMissesRebuild,
+  'a client with retry_max = 1 follows a rebuild': newcomers.rebuildWithOneAttempt,
   ...servers.clones,
 }
 
