@@ -113,13 +113,15 @@ export class RemoteCallers implements Callers {
   }
 
   async #resolve(key: string, secret: string): Promise<Caller> {
-    const known = this.#known.get(key)
-    const isExtended = known !== undefined && this.#settings.acl.downPolicy.endsWith('-cache')
+    const extendsCache = this.#settings.acl.downPolicy.endsWith('-cache')
     try {
-      const resolved = await this.#fetch(secret, { mayRetry: !isExtended })
+      const resolved = await this.#fetch(secret, { mayRetry: !(extendsCache && this.#known.get(key)) })
       this.#isOutageLogged = false
       return this.#remember(key, resolved)
     } catch (error) {
+      // Read only now, because a move to another cluster ends the lookup, and empties the cache.
+      const known = this.#known.get(key)
+      const isExtended = known !== undefined && extendsCache
       // A server without a leader may not have received the token yet.
       if (isUnknownToken(error) && !(isExtended && error instanceof UnconfirmedError)) {
         this.#known.delete(key)

@@ -261,3 +261,13 @@ test.each(['agent.no-servers', 'raft.no-leader'] as const)(
     expect(asked).toHaveLength(3)
   },
 )
+
+test('a renewal that a move interrupts does not bring back the permissions of the former cluster', async () => {
+  const client = callers()
+  expect(await mayRead(client, 'shop/a')).toBe(true)
+  clock.advance(30_000)
+  isServerThere = false
+  const renewal = mayRead(client, 'shop/a')
+  client.forget()
+  expect([await renewal, await mayRead(client, 'shop/a')]).toEqual([false, false])
+})
