@@ -68,3 +68,13 @@ test('what was queued for the former pool is not said in the next', () => {
       .map(({ kind }) => kind),
   ).toEqual(['nack', 'ack'])
 })
+
+test("a stranger at a member's address fails the probe, even if an ack without a mark follows", () => {
+  const member = new Member({ cluster })
+  member.receiveAlive('old', 9)
+  let probe
+  while (!probe) [probe] = member.sent('ping', 10)
+  send(member, encodeMark(theirs))
+  member.receive('ack', { seqNo: probe.seqNo, payload: Buffer.alloc(0) })
+  expect(member.sent('suspect', 1_500)).toContainEqual(expect.objectContaining({ node: 'old' }))
+})

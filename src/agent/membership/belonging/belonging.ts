@@ -147,6 +147,8 @@ export class Belonging {
       see: (answer) => void (this.isUndecided || noteUndecided([answer])),
       judge: (answers, hasOthers) => {
         this.isOpen = !hasOthers
+        // Gossip may never list a server of the cluster that it has entered: a wiped server can find only its former self.
+        if (this.#home && this.#parts.isServer && !this.hasServers) this.#release()
         // An agent without `retry_join` has its servers' last addresses instead.
         const isNamed = ({ isNamed: isListed, servers }: Sighting): boolean =>
           isListed ||
@@ -280,9 +282,13 @@ export class Belonging {
     }
     if (!hadServers) return
     if (!isServer) return this.#change({ heardAtMs: this.#heardAtMs })
-    // The cluster that this empty server was waiting for is lost, and it may now help to found another.
+    this.#release()
+  }
+
+  /** The cluster that this empty server was waiting for is lost, and it may now help to found another. */
+  #release(): void {
     this.#home = undefined
-    this.#pool.expel('refused')
+    this.#pool?.expel('refused')
   }
 
   #change(news: Partial<Home>): void {

@@ -40,5 +40,7 @@ export function leading(sightings: readonly Sighting[]): Sighting | undefined {
   const compare = (a: readonly Sighting[], b: readonly Sighting[]): number =>
     b.length - a.length || serversIn(b) - serversIn(a)
   const [first, second] = [...Map.groupBy(sightings, ({ cluster }) => cluster).values()].toSorted(compare)
-  return first && second && compare(first, second) === 0 ? undefined : first?.[0]
+  if (first && second && compare(first, second) === 0) return undefined
+  // Consul's agents and older ones tell no age.
+  return first?.find(({ ageMs }) => ageMs < Infinity) ?? first?.[0]
 }

@@ -34,6 +34,7 @@ export const unchangedCases: Cases = {
   'a join address in another datacenter does not count': newcomers.joinAddressesOfTwoDatacenters,
   'a client that was joined by hand is off during a rebuild': newcomers.joinedByHandMissesRebuild,
   'a client with retry_max = 1 follows a rebuild': newcomers.rebuildWithOneAttempt,
+  'a wiped server that has met its own lost cluster joins the next': newcomers.wipedServerMeetsItself,
   ...servers.clones,
 }
 

@@ -64,3 +64,17 @@ export const rebuildWithOneAttempt: Procedure = async (site) => {
   await server.announcesCluster()
   await app.start().reads('new')
 }
+
+/** The client still lists the server as alive, so the wiped server first finds its own lost cluster. */
+export const wipedServerMeetsItself: Procedure = async (site) => {
+  const old = site.single('s1', 1).start()
+  const app = site.client('app', 9, [1, 2]).start()
+  await app.write('old')
+  await site.world.sleep(3_000)
+  ;(await old.stop()).wipe().start({ bootstrap_expect: 0, retry_join: [ip(9), ip(2)] })
+  await site.world.sleep(20_000)
+  await site.single('s2', 2).start().write('new')
+  await site.world.sleep(40_000)
+  await old.hasVoters('s1 s2')
+  await app.reads('new')
+}
