@@ -144,7 +144,9 @@ export class Belonging {
     return {
       // An outdated join address must not hide our servers.
       also: asksOwn ? (this.#home?.servers ?? this.#founders()) : [],
-      see: (answer) => void (this.isUndecided || noteUndecided([answer])),
+      see: (answer) => {
+        if (!this.isUndecided) noteUndecided([answer])
+      },
       judge: (answers, hasOthers) => {
         this.isOpen = !hasOthers
         // Gossip may never list a server of the cluster that it has entered: a wiped server can find only its former self.
