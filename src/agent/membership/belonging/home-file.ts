@@ -1,6 +1,6 @@
 /** Keeps a client agent's cluster in `serf/cluster.json`. */
 import { hash } from 'node:crypto'
-import { readFileSync, statSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { replaceFile } from '../../../base/files/replace-file.ts'
 import { fileWrites } from '../../../base/files/write-queue.ts'
@@ -72,7 +72,8 @@ function readHome(
       former,
       node = own.node,
       servers = [],
-      heardAtMs = statSync(file).mtimeMs,
+      // A file of 0.11.0 does not tell, and doubt means staying.
+      heardAtMs = Date.now(),
       entries = stored.joining === own.joining ? own.entries : [],
       copy = stored.excluded?.findLast((ban) => ban.includes(' '))?.split(' ')[1],
     } = stored

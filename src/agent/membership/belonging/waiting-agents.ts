@@ -6,13 +6,20 @@ import { isShortId, shortId } from '../tags.ts'
 
 /** Several times `retry_interval`. */
 const rememberedMs = 180_000
+/** A healthy agent also asks once when it starts, if one of its join addresses is outdated. */
+const askingMsMin = 5_000
 const clustersMax = 8
 const hostsMax = 10_000
 
+interface Asking {
+  readonly firstMs: number
+  readonly lastMs: number
+}
+
 export class WaitingAgents {
   readonly #clock: Pick<Clock, 'nowMs'>
-  /** By their cluster's mark and their address: when each has last asked, oldest first. */
-  readonly #asked = new Map<string, Map<string, number>>()
+  /** By their cluster's mark and their address: in the order in which they have last asked. */
+  readonly #asked = new Map<string, Map<string, Asking>>()
 
   constructor(clock: Pick<Clock, 'nowMs'>) {
     this.#clock = clock
@@ -20,9 +27,11 @@ export class WaitingAgents {
 
   note(mark: string, host: string): void {
     this.#expire()
-    const hosts = this.#asked.get(mark) ?? new Map<string, number>()
+    const hosts = this.#asked.get(mark) ?? new Map<string, Asking>()
+    const lastMs = this.#clock.nowMs()
+    const asking = { firstMs: hosts.get(host)?.firstMs ?? lastMs, lastMs }
     const fits = hosts.size > 0 ? hosts.delete(host) || hosts.size < hostsMax : this.#asked.size < clustersMax
-    if (fits && isShortId(mark)) this.#asked.set(mark, hosts.set(host, this.#clock.nowMs()))
+    if (fits && isShortId(mark)) this.#asked.set(mark, hosts.set(host, asking))
   }
 
   /** Call when an agent at this address has joined. */
@@ -33,21 +42,22 @@ export class WaitingAgents {
   /** The agents of `adopted` clusters are on their way. */
   conditions(own: string, adopted: readonly string[]): Condition[] {
     this.#expire()
-    const sentences = [...this.#asked]
-      .filter(([mark]) => !adopted.includes(mark))
-      .map(
-        ([mark, hosts]) =>
-          `${counted(hosts.size, 'agent')} of cluster ${mark} without servers, such as ${hosts.keys().next().value}, ` +
-          `asked to join cluster ${shortId(own)}; to accept them, run "proconsul operator adopt ${mark}"`,
+    const sentences = [...this.#asked].flatMap(([mark, all]) => {
+      const hosts = [...all].filter(([, { firstMs, lastMs }]) => lastMs - firstMs >= askingMsMin)
+      if (!hosts[0] || adopted.includes(mark)) return []
+      return (
+        `${counted(hosts.length, 'agent')} of cluster ${mark} without servers, such as ${hosts[0][0]}, ` +
+        `asked to join cluster ${shortId(own)}; to accept them, run "proconsul operator adopt ${mark}"`
       )
+    })
     return sentences.length > 0 ? [{ code: 'agents-waiting', message: sentences.join('. ') }] : []
   }
 
   #expire(): void {
     const oldestMs = this.#clock.nowMs() - rememberedMs
     for (const [mark, hosts] of this.#asked) {
-      for (const [host, atMs] of hosts) {
-        if (atMs > oldestMs) break
+      for (const [host, { lastMs }] of hosts) {
+        if (lastMs > oldestMs) break
         hosts.delete(host)
       }
       if (hosts.size === 0) this.#asked.delete(mark)

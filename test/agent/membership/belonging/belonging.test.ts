@@ -33,10 +33,11 @@ function agent(kind: 'client' | 'new client' | 'server' | 'empty server', entrie
     expel: (whom) => void fake.orders.push(`expel ${whom}`),
   })
   directory.follow(fake.pool)
-  const gates = new Gates({ belonging, directory, clock: new ManualClock() })
+  const clock = new ManualClock()
+  const gates = new Gates({ belonging, directory, clock })
   const attempt = (...answers: Meeting[]): void => belonging.joinRules().judge?.(answers, true)
   const codes = () => [...belonging.conditions(), ...gates.conditions()].map(({ code }) => code)
-  return { fake, belonging, gates, attempt, codes, saved, stop }
+  return { clock, fake, belonging, gates, attempt, codes, saved, stop }
 }
 
 /** By default, an answer from a cluster that is an hour old. */
@@ -140,7 +141,9 @@ test.each<[string, Meeting, string[]]>([
   ['only exchanges its state', state([theirClient], { ...call, isJoin: false }), []],
   ['is of another datacenter', state([{ ...theirClient, tags: { dc: 'dc2' } }], call), []],
 ])('a server is called by an agent of another cluster that %s', (_, meeting, expected) => {
-  const { gates, codes } = agent('server')
+  const { clock, gates, codes } = agent('server')
+  gates.refuseState(meeting)
+  clock.advance(5_000)
   gates.refuseState(meeting)
   expect(codes()).toEqual(expected)
 })

@@ -9,8 +9,11 @@ function server() {
   return { clock, waiting, message }
 }
 
-test('hosts count once, until they join, are adopted, or stop asking', () => {
+test('hosts that keep asking count once, until they join, are adopted, or stop asking', () => {
   const { clock, waiting, message } = server()
+  for (const host of ['a', 'b', 'c', 'restarted']) waiting.note('9f3c41d2', host)
+  expect(message()).toBeUndefined()
+  clock.advance(5_000)
   for (const host of ['a', 'b', 'c', 'a']) waiting.note('9f3c41d2', host)
   expect(message()).toBe(
     '3 agents of cluster 9f3c41d2 without servers, such as b, asked to join cluster 51d07be2; to accept them, run "proconsul operator adopt 9f3c41d2"',
@@ -27,11 +30,13 @@ test('hosts count once, until they join, are adopted, or stop asking', () => {
 })
 
 test('strangers can neither make the list grow, nor put text into its command', () => {
-  const { waiting, message } = server()
-  waiting.note('1; rm -r', 'a')
-  expect(message()).toBeUndefined()
-  for (let at = 0; at < 20_000; at++) waiting.note('00000000', `host-${at}`)
-  for (let at = 1; at < 100; at++) waiting.note(String(at).padStart(8, '0'), 'a')
+  const { clock, waiting, message } = server()
+  for (const pauseMs of [5_000, 0]) {
+    waiting.note('1; rm -r', 'a')
+    for (let at = 0; at < 20_000; at++) waiting.note('00000000', `host-${at}`)
+    for (let at = 1; at < 100; at++) waiting.note(String(at).padStart(8, '0'), 'a')
+    clock.advance(pauseMs)
+  }
   expect(message()).toMatch(/^10,?000 agents/)
   expect(message()?.match(/operator adopt/g)).toHaveLength(8)
 })
