@@ -19,7 +19,7 @@ async function ask(line: string): Promise<string[]> {
 describe('completions for a command line:', () => {
   test.each([
     ['proconsul vali', ['validate']],
-    ['consul operator ', ['raft', 'autopilot', 'usage']],
+    ['consul operator ', ['raft', 'adopt', 'autopilot', 'usage']],
     ['proconsul operator raft list', ['list-peers']],
     ['proconsul kv get -rec', ['-recurse']],
     ['proconsul kv get app', []],

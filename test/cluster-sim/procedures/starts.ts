@@ -94,8 +94,9 @@ export const starts = {
     const settled = site.client('settled', 9, [1, 2, 3]).start(withService('db'))
     await untilHealthy(site, server, 'db', 1)
     for (const host of startStorm(site, 10)) await untilJoined(site, host)
-    // A new round begins for the last host.
     await untilHealthy(site, server, 'web', 14)
+    // The running round ends, so that a new one begins for the last host.
+    await site.world.sleep(260)
     await untilJoined(site, site.client('c24', 24, [1, 2, 3]).start(withService('web')))
     await site.world.sleep(20)
     expect(await server.json('catalog/node/c24'), 'the last host waits').toBeNull()

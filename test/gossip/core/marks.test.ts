@@ -66,7 +66,7 @@ test('what was queued for the former pool is not said in the next', () => {
     send(member, ping)
       .replies.flat()
       .map(({ kind }) => kind),
-  ).toEqual(['nack', 'ack'])
+  ).toEqual(['ack'])
 })
 
 test("a stranger at a member's address fails the probe, even if an ack without a mark follows", () => {
