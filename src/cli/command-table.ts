@@ -1,5 +1,6 @@
 import type { Command } from './command.ts'
 import { aclCommands } from './commands/acl/table.ts'
+import { enrolmentCommands } from './commands/enrolment/table.ts'
 import { kvCommands } from './commands/kv-table.ts'
 import { meshCommands } from './commands/mesh-table.ts'
 import { namespaceCommands } from './commands/namespace/table.ts'
@@ -57,9 +58,10 @@ export const commandTable: Readonly<Record<string, Entry>> = {
     load: async () => (await import('./commands/info.ts')).info,
   },
   keygen: {
-    purpose: 'Generate a key for gossip encryption',
+    purpose: 'Generate a cluster key, or a key for gossip encryption',
     load: async () => (await import('./commands/keygen.ts')).keygen,
   },
+  ...enrolmentCommands,
   keyring: {
     purpose: 'List or change the gossip encryption keys',
     load: async () => (await import('./commands/keyring.ts')).keyring,

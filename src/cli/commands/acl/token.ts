@@ -217,10 +217,18 @@ export const tokenDelete = agentCommand({
   async run({ flags, args, api, cli }) {
     expectNoArguments({ args })
     const id = await accessorId(api, flags)
+    // The deletion reports whatever makes this read fail.
+    const token = await api.get<Token>(`${path}/${id}`).catch(() => undefined)
     await api.send('DELETE', `${path}/${id}`)
     cli.print(`Token "${id}" deleted successfully\n`)
+    if (token?.Description.startsWith(hostTokenPrefix)) cli.printError(hostTokenNote)
   },
 })
+
+const hostTokenPrefix = 'Enrolled host '
+const hostTokenNote =
+  "That was an enrolled host's token, so the host gets a new one within ten minutes.\n" +
+  "To end a host's access, use 'proconsul host remove'."
 
 export async function accessorId(api: AgentApi, flags: FlagValues<typeof which>): Promise<string> {
   const typed = flags['accessor-id'] || flags.id

@@ -1,6 +1,6 @@
-import { existsSync, rmSync, writeFileSync } from 'node:fs'
+import { rmSync } from 'node:fs'
 import { CliError } from '../../cli-error.ts'
-import { system } from '../../../base/system/system.ts'
+import { expectNoFile, writeNewFile, writeSecretFile } from '../../new-file.ts'
 
 export interface NewPair {
   readonly certFile: string
@@ -12,26 +12,13 @@ export interface NewPair {
 
 /** Writes both files or neither, and never overwrites one, because an overwritten key is lost. */
 export function saveNew({ certFile, certificate, keyFile, key }: NewPair): void {
-  for (const file of [certFile, keyFile]) if (existsSync(file)) throw new CliError(`${file} already exists.`)
-  write(keyFile, key, 0o600)
+  for (const file of [certFile, keyFile]) expectNoFile(file)
+  writeSecretFile(keyFile, key)
   try {
-    write(certFile, certificate, 0o644)
+    writeNewFile(certFile, certificate, 0o644)
   } catch (error) {
     rmSync(keyFile)
     throw error
-  }
-}
-
-function write(file: string, text: string, mode: number): void {
-  let isOurs = false
-  try {
-    writeFileSync(file, '', { flag: 'wx', mode })
-    isOurs = true
-    if (mode === 0o600) system.files.preparePrivateFile(file)
-    writeFileSync(file, text)
-  } catch (error) {
-    if (isOurs) rmSync(file)
-    throw new CliError(`Error writing ${file}: ${(error as Error).message}`)
   }
 }
 
