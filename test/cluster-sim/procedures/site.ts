@@ -26,6 +26,8 @@ export class Agent {
   readonly #site: Site
   readonly #settings: { node_name: string }
   #process: AgentProcess | undefined
+  /** For all requests. */
+  token = ''
   release: Release = process.env['ON_LAST_RELEASE'] === '1' ? lastRelease : 'current'
 
   constructor(site: Site, name: string, at: number, settings: object) {
@@ -86,6 +88,10 @@ export class Agent {
         localAddress: host,
         method,
         path: `/v1/${path}`,
+        headers: {
+          ...(this.token && { 'x-consul-token': this.token }),
+          ...(method === 'DELETE' && body && { 'content-length': Buffer.byteLength(body) }),
+        },
         signal: AbortSignal.timeout(timeoutMs),
       },
       body,
@@ -167,6 +173,13 @@ export class Agent {
       'the condition',
       async () => (await this.conditions()).filter((each) => each === code),
       code,
+    )
+  }
+
+  logs(text: string): Promise<void> {
+    const isMeant = (line: string) => line.startsWith(`${this.machine.address} `) && line.includes(text)
+    return until(this.#site.world, `${this.#settings.node_name} logs: ${text}`, () =>
+      this.#site.log.some(isMeant),
     )
   }
 

@@ -1,9 +1,12 @@
 /** `Client` of `@grpc/grpc-js`, for bidirectional streams. */
 import { EventEmitter } from 'node:events'
+import type { ConnectionOptions, SecureContext } from 'node:tls'
 import { Metadata, status, type ChannelCredentials } from '@grpc/grpc-js'
-import { notSimulated } from '../kernel/kernel.ts'
 import { publish } from '../modules/diagnostics-channel.ts'
+import { connect } from '../network/socket.ts'
 import { dial } from '../network/tcp-handshake.ts'
+import { connect as connectTls, type TLSSocket } from '../tls/socket.ts'
+import { authContextOf } from './auth-context.ts'
 import {
   frameType,
   joinMessages,
@@ -18,23 +21,32 @@ import {
 type Serialize = (value: unknown) => Uint8Array
 type Deserialize = (bytes: Buffer) => unknown
 
-/** Opens a stream. `address` has a port. */
-function openWire(address: string, head: object, options: WireOptions, events: WireEvents): Wire {
-  const colon = address.lastIndexOf(':')
-  const destination = { host: address.slice(0, colon), port: address.slice(colon + 1) }
-  const wire = new Wire((receiver) => dial(destination, receiver), options, events)
-  wire.endpoint.send(Buffer.from(preface))
-  wire.sendJson(frameType.head, head)
-  return wire
+interface ClientOptions extends WireOptions {
+  readonly 'grpc.ssl_target_name_override'?: string
+}
+
+/** What `createFromSecureContext` keeps. */
+interface SecureCredentials {
+  readonly secureContext: SecureContext
+  readonly verifyOptions: Pick<ConnectionOptions, 'checkServerIdentity' | 'rejectUnauthorized'>
+}
+
+interface Connection {
+  readonly wire: Wire
+  /** Only with TLS. */
+  readonly socket?: TLSSocket
 }
 
 export class Client {
-  readonly #address: string
-  readonly #options: WireOptions
+  readonly #destination: { readonly host: string; readonly port: string }
+  readonly #credentials: ChannelCredentials
+  readonly #options: ClientOptions
 
-  constructor(address: string, credentials: ChannelCredentials, options: WireOptions) {
-    if (credentials._isSecure()) notSimulated('gRPC with TLS')
-    this.#address = address
+  /** `address` has a port. */
+  constructor(address: string, credentials: ChannelCredentials, options: ClientOptions) {
+    const colon = address.lastIndexOf(':')
+    this.#destination = { host: address.slice(0, colon), port: address.slice(colon + 1) }
+    this.#credentials = credentials
     this.#options = options
   }
 
@@ -45,20 +57,45 @@ export class Client {
     metadata: Metadata,
   ): ClientCall {
     const head = { path, headers: metadata.getMap() }
-    const call = new ClientCall(
-      (events) => openWire(this.#address, head, this.#options, events),
-      serialize,
-      deserialize,
-    )
+    const call = new ClientCall((events) => this.#open(head, events), serialize, deserialize)
     publish('http2.client.stream.created', { stream: call.stream, headers: head.headers })
     return call
   }
 
   close(): void {}
+
+  #open(head: object, events: WireEvents): Connection {
+    const connection = this.#credentials._isSecure()
+      ? this.#connectSecurely(events)
+      : { wire: new Wire((receiver) => dial(this.#destination, receiver), this.#options, events) }
+    connection.wire.sendBytes(Buffer.from(preface))
+    connection.wire.sendJson(frameType.head, head)
+    return connection
+  }
+
+  #connectSecurely(events: WireEvents): Connection {
+    const { secureContext, verifyOptions } = this.#credentials as unknown as SecureCredentials
+    const socket = connectTls({
+      ...verifyOptions,
+      secureContext,
+      socket: connect(this.#destination),
+      servername: this.#options['grpc.ssl_target_name_override'] ?? this.#destination.host,
+      ALPNProtocols: ['h2'],
+    })
+    const wire = new Wire(() => socket.endpoint, this.#options, events)
+    wire.holdUntilOpen()
+    socket.on('error', (error) => wire.onError(error))
+    socket.on('secureConnect', () => {
+      socket.endpoint.receiver = wire
+      wire.onOpen()
+    })
+    return { wire, socket }
+  }
 }
 
 class ClientCall extends EventEmitter implements WireEvents {
   readonly #wire: Wire
+  readonly #socket: TLSSocket | undefined
   readonly #serialize: Serialize
   /** The stream of HTTP/2. */
   readonly stream = Object.assign(new EventEmitter(), {
@@ -72,14 +109,16 @@ class ClientCall extends EventEmitter implements WireEvents {
   })
   #isOver = false
 
-  constructor(open: (events: WireEvents) => Wire, serialize: Serialize, deserialize: Deserialize) {
+  constructor(open: (events: WireEvents) => Connection, serialize: Serialize, deserialize: Deserialize) {
     super()
     this.#serialize = serialize
     this.stream.on(
       'data',
       joinMessages((message) => this.emit('data', deserialize(message))),
     )
-    this.#wire = open(this)
+    const { wire, socket } = open(this)
+    this.#wire = wire
+    this.#socket = socket
   }
 
   write(value: unknown, onWritten?: () => void): boolean {
@@ -97,7 +136,7 @@ class ClientCall extends EventEmitter implements WireEvents {
   }
 
   getAuthContext(): object {
-    return {}
+    return authContextOf(this.#socket)
   }
 
   onChunk(chunk: Buffer): void {
@@ -118,6 +157,7 @@ class ClientCall extends EventEmitter implements WireEvents {
     this.#isOver = this.stream.session.destroyed = true
     this.#wire.close()
     this.#wire.endpoint.release()
+    this.#socket?.destroy()
     process.nextTick(() => this.emit('status', result))
   }
 }

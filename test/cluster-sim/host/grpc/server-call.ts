@@ -1,5 +1,7 @@
 import { Duplex } from 'node:stream'
 import { status, type Metadata } from '@grpc/grpc-js'
+import type { Socket } from '../network/socket.ts'
+import { authContextOf } from './auth-context.ts'
 import { frameType, type Wire } from './wire.ts'
 
 export interface Status {
@@ -11,14 +13,16 @@ export interface Status {
 export class ServerCall extends Duplex {
   readonly metadata: Metadata
   cancelled = false
+  readonly #socket: Socket
   readonly #wire: Wire
   readonly #serialize: (value: unknown) => Uint8Array
   #status: Status = { code: status.OK, details: 'OK' }
   #hasSentHead = false
 
-  constructor(wire: Wire, metadata: Metadata, serialize: (value: unknown) => Uint8Array) {
+  constructor(socket: Socket, wire: Wire, metadata: Metadata, serialize: (value: unknown) => Uint8Array) {
     super({ objectMode: true })
     this.metadata = metadata
+    this.#socket = socket
     this.#wire = wire
     this.#serialize = serialize
     this.on('error', ({ code = status.UNKNOWN, message, details = message }: Error & Partial<Status>) => {
@@ -38,7 +42,7 @@ export class ServerCall extends Duplex {
   }
 
   getAuthContext(): object {
-    return {}
+    return authContextOf(this.#socket)
   }
 
   override _read(): void {}

@@ -132,7 +132,7 @@ class Connection implements WireEvents {
     }
     if (method.kind !== 'bidi') notSimulated(`${path}, which is no bidirectional stream,`)
     const metadata = Metadata.fromHttp2Headers(headers)
-    const call = new ServerCall(this.#wire, metadata, method.serialize)
+    const call = new ServerCall(this.#socket, this.#wire, metadata, method.serialize)
     this.#call = call
     this.#stream.on(
       'data',

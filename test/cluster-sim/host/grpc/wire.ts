@@ -53,6 +53,8 @@ export class Wire implements Receiver {
   readonly #pings: (() => void)[] = []
   /** Of the message that is arriving. */
   #missingBytes = 0
+  /** What waits for the end of a TLS handshake. */
+  #held: Buffer[] | undefined
   #isOpen = false
   #isClosed = false
 
@@ -68,7 +70,16 @@ export class Wire implements Receiver {
     frame[0] = type
     frame.writeUInt32BE(length, 1)
     if (body) frame.set(body, prefixBytes)
-    this.endpoint.send(frame)
+    this.sendBytes(frame)
+  }
+
+  sendBytes(bytes: Buffer): void {
+    if (this.#held) this.#held.push(bytes)
+    else this.endpoint.send(bytes)
+  }
+
+  holdUntilOpen(): void {
+    this.#held = []
   }
 
   sendJson(type: number, value: object): void {
@@ -87,6 +98,8 @@ export class Wire implements Receiver {
 
   onOpen(): void {
     this.#isOpen = true
+    for (const bytes of this.#held ?? []) this.endpoint.send(bytes)
+    this.#held = undefined
     this.#pingLater()
   }
 

@@ -9,6 +9,9 @@ import { timerPromises, timers } from '../kernel/timers.ts'
 import { lookup, lookupAsPromise, startResolver } from '../network/resolver.ts'
 import { connect, Socket } from '../network/socket.ts'
 import { createSocket } from '../network/udp.ts'
+import { createSecureContext } from '../tls/context.ts'
+import { Server as TlsServer } from '../tls/server.ts'
+import { connect as connectTls, TLSSocket } from '../tls/socket.ts'
 import { pureCrypto, simulatedCrypto } from './crypto.ts'
 import { subscribe, unsubscribe } from './diagnostics-channel.ts'
 import { simulatedInvariant } from './invariant.ts'
@@ -17,7 +20,6 @@ import { acceptCall, openCall } from './peering-transport.ts'
 import { processLocal } from './process-local.ts'
 import { processWith } from './process.ts'
 import { restrict } from './restrict.ts'
-import { IdleTlsServer } from './tls.ts'
 import { simulatedZlib } from './zlib.ts'
 
 const realRequire = createRequire(import.meta.url) as (name: string) => object
@@ -58,7 +60,10 @@ const restrictedModules: Readonly<Record<string, readonly [pure: string, simulat
   'node:perf_hooks': ['constants performance', { PerformanceObserver: IdleObserver }],
   'node:timers': ['', timers],
   'node:timers/promises': ['', timerPromises],
-  'node:tls': ['DEFAULT_CIPHERS checkServerIdentity', { Server: IdleTlsServer }],
+  'node:tls': [
+    'DEFAULT_CIPHERS checkServerIdentity',
+    { connect: connectTls, createSecureContext, Server: TlsServer, TLSSocket },
+  ],
   'node:v8': ['', { getHeapStatistics: () => heapStatistics }],
   'node:zlib': ['constants crc32 gunzipSync gzipSync', simulatedZlib],
   '@grpc/grpc-js': [
