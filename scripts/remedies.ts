@@ -84,7 +84,8 @@ export const remedies: Readonly<Record<FailureCode, string>> = {
     'Nothing was changed. If the namespace may be lost, first run `namespace update -name=NAME -production=false`. If production takes a service from it, first remove that share.',
   'limits.state-quota':
     'Nothing was changed. Delete keys or services, give the named server more memory or disk space, or set `limits.state_max_size` and run `reload`.',
-  'access.denied': "Add the missing permission to one of the token's policies, or send another token.",
+  'access.denied':
+    'Add the missing permission with the command that `proconsul acl denials` prints, or send another token.',
   'access.unresolved': 'Retry when a server can be reached. `acl.tokens.agent_recovery` works without one.',
   'access.refused':
     'The message gives the reason. If no remaining token can manage tokens, see [Lost tokens](access-control.md#lost-tokens).',
@@ -92,6 +93,7 @@ export const remedies: Readonly<Record<FailureCode, string>> = {
     'Check the name with `proconsul acl auth-method list`. Each datacenter has its own auth methods.',
   'access.not-bootstrapped':
     'Create the first token with `proconsul acl bootstrap`; see [Access control](access-control.md).',
+  'access.changed': 'Read the policy again, and send its `ModifyIndex` as `?cas`.',
   'access.unknown-token':
     'Check the secret that was sent: no token has it, or it was deleted or has expired.',
   'api.busy': 'Nothing was changed. Try again, and close connections that you no longer need.',

@@ -2254,6 +2254,8 @@ export interface Endpoints {
       id: string
     }
     query: {
+      /** Replaces it only if this is still its `ModifyIndex`. */
+      cas?: number
       dc?: string
     }
     body: PolicyInput
@@ -3524,14 +3526,20 @@ export interface Endpoints {
     /** As the answering server saw them. */
     response: RaftEvent[]
   }
-  /** List what trial mode would deny */
+  /** List what ACLs have denied */
   'GET /v1/internal/acl/denials': {
     path: Record<string, never>
     query: {
+      /** Only those of this token, or of `unknown` ones. */
+      accessor?: string
+      /** Only those seen on this host. */
+      node?: string
+      /** Only those seen within this time, such as `10m`. */
+      since?: string
       dc?: string
     }
     body: undefined
-    /** The most frequent first. */
+    /** The most recent first. */
     response: Denial[]
   }
   /** Check the token's permissions */
@@ -7719,6 +7727,38 @@ export interface LoginChoice {
   TokenLocality: string
 }
 
+/** A permission that a token lacked. */
+export interface Denial {
+  /** The token. With `unknown`, it does not exist, and the permission may be empty. */
+  AccessorID: string
+  /** That of the token, or the user who logged in. */
+  Description?: string
+  /** Such as `key`. */
+  Resource: string
+  /** Such as `read`. */
+  Access: string
+  /** The name that it applies to. */
+  Segment?: string
+  /** The namespace that it applies in, if that is not `default`. */
+  Namespace?: string
+  /** It was needed for all names that begin with `Segment`. */
+  Prefix?: boolean
+  /** The caller may not read the name, so `Segment` is `<hidden>`. */
+  Hidden?: boolean
+  /** The name was cut after 256 bytes, or a secret was removed from it. */
+  Altered?: boolean
+  /** What became of the requests. Trial mode allowed them. */
+  Result?: 'refused' | 'empty' | 'trial'
+  /** How often. */
+  Count: number
+  /** The last time. */
+  LastSeen?: string
+  /** The last five agents that received them, or `<hidden>`. */
+  Hosts?: string[]
+  /** The command that would grant the permission, quoted for a shell. */
+  Command?: string
+}
+
 /** A name that answers with the instances of a peer. */
 export interface SharedName {
   /** Its name. */
@@ -7836,20 +7876,4 @@ export interface OpenAlerts {
   Total: number
   /** The first 1,000: critical ones first, and then the newest. */
   Alerts: OpenAlert[]
-}
-
-/** A permission that a token lacked. */
-export interface Denial {
-  /** The token. */
-  AccessorID: string
-  /** Such as `key`. */
-  Resource: string
-  /** Such as `read`. */
-  Access: string
-  /** The name that it applies to. */
-  Segment?: string
-  /** The namespace that it applies in, if that is not `default`. */
-  Namespace?: string
-  /** How often. */
-  Count: number
 }

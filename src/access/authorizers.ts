@@ -144,10 +144,9 @@ class RuleAuthorizer implements Authorizer {
     return JSON.stringify([this.#default, exceptions.map(({ isPrefix, name }) => [isPrefix, name])])
   }
 
-  allowsAnyRecord(): boolean {
-    return namespacedResources.some((resource) =>
-      isAllowed(this.#rules.decidingAny(resource, 'read'), { resource, access: 'read' }, this.#default),
-    )
+  allowsAnyRecord(resource?: Resource): boolean {
+    if (!resource) return namespacedResources.some(this.allowsAnyRecord.bind(this))
+    return isAllowed(this.#rules.decidingAny(resource, 'read'), { resource, access: 'read' }, this.#default)
   }
 }
 

@@ -1,5 +1,5 @@
 import { defaultNamespace } from '../base/rules/namespace.ts'
-import type { NamespacedPermission } from '../ports/access.ts'
+import type { Use } from '../ports/access.ts'
 import { isAllowed, type DefaultPolicy } from './authorizers.ts'
 import { BlockComparison, displacementText } from './displacement.ts'
 import { labelText, type NamedPolicy } from './policy.ts'
@@ -15,14 +15,15 @@ export interface Explanation {
 
 /** Names the rule that allows or denies something, and the policy that has it. */
 export function explain(
-  { resource, access, name, namespace = defaultNamespace }: NamespacedPermission,
+  { resource, access, name, isBelow, namespace = defaultNamespace }: Use,
   policies: readonly NamedPolicy[],
   defaultPolicy: DefaultPolicy,
 ): Explanation {
   const comparison = new BlockComparison(policies, namespace, defaultPolicy)
-  const rule = comparison.actual.deciding(resource, access, name)
+  const deciding = isBelow ? 'decidingAllBelow' : 'deciding'
+  const rule = comparison.actual[deciding](resource, access, name)
   const allowed = isAllowed(rule, { resource, access }, defaultPolicy)
-  const rival = comparison.combined.deciding(resource, access, name)
+  const rival = comparison.combined[deciding](resource, access, name)
   const [displacement] = rival && grants(rival, access) !== allowed ? comparison.displacementsOf(rival) : []
   return {
     allowed,

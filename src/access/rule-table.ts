@@ -43,7 +43,8 @@ export class RuleTable {
 
   /** The deciding rule for whether any name is allowed: any rule that allows one decides. */
   forAny(access: Access): Rule | undefined {
-    return this.#sorted.find((rule) => grants(rule, access)) ?? this.#longestPrefix('')
+    for (const rule of this.#sorted) if (grants(rule, access)) return rule
+    return this.#longestPrefix('')
   }
 
   /**

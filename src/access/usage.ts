@@ -8,13 +8,13 @@ import {
   type Access,
   type Authorizer,
   type Caller,
-  type Denial,
-  type NamespacedPermission,
+  type Origin,
   type ReadScope,
   type Resource,
   type UsageRecord,
   type Use,
 } from '../ports/access.ts'
+import type { Denial } from '../ports/denials.ts'
 import { BoundedMap } from '../base/bounded-map.ts'
 import { namespacesMax } from '../base/rules/namespace.ts'
 import { condense } from './suggest.ts'
@@ -26,30 +26,29 @@ const protectedResources: readonly Resource[] = ['acl', 'keyring']
 const tokensMax = 4_096
 /** The maximum number of uses per token and namespace. Beyond that, uses of similar names are merged. */
 const usesMax = 1_000
-const denialsMax = 1_000
 
 /** What one token did. */
 export interface TokenUsage {
   readonly accessorId: string
   readonly uses: readonly Use[]
-  readonly denials: readonly (NamespacedPermission & { readonly count: number })[]
 }
 
 interface Seen {
   /** By namespace, and then by `keyOf`. */
   readonly uses: Map<string | undefined, Map<string, Use>>
-  readonly denials: Map<string, NamespacedPermission & { count: number }>
   /** The kinds of permission whose denial has been reported. */
   readonly reported: Set<string>
 }
 
+/** `isFirst` is true once for each token and kind of permission. */
+type OnDenial = (denial: Denial, details: { origin: Origin | undefined; isFirst: boolean }) => void
+
 export class Usage implements UsageRecord {
   readonly #byToken = new BoundedMap<string, Seen>({ countMax: tokensMax })
   readonly #callers = new WeakMap<Caller, Caller>()
-  readonly #onDenial: (denial: Omit<Denial, 'count'>) => void
+  readonly #onDenial: OnDenial
 
-  /** `onDenial` is called for the first denial of each token and kind of permission. */
-  constructor(onDenial: (denial: Omit<Denial, 'count'>) => void) {
+  constructor(onDenial: OnDenial) {
     this.#onDenial = onDenial
   }
 
@@ -71,27 +70,14 @@ export class Usage implements UsageRecord {
     return [...(this.#byToken.get(accessorId)?.uses.values() ?? [])].flatMap((there) => [...there.values()])
   }
 
-  denials(): readonly Denial[] {
-    return [...this.#byToken].flatMap(([accessorId, { denials }]) =>
-      Array.from(denials.values(), (denial) => ({ accessorId, ...denial })),
-    )
-  }
-
   /** Returns and clears everything recorded so far. */
   take(): readonly TokenUsage[] {
     const busy = [...this.#byToken].filter(([, { uses }]) => uses.size > 0)
     return busy.map(([accessorId, seen]) => {
-      const taken = { accessorId, uses: this.usesOf(accessorId), denials: [...seen.denials.values()] }
+      const taken = { accessorId, uses: this.usesOf(accessorId) }
       seen.uses.clear()
-      seen.denials.clear()
       return taken
     })
-  }
-
-  /** Adds the usage that another agent has recorded. */
-  add({ accessorId, uses, denials }: TokenUsage): void {
-    for (const use of uses) this.note(accessorId, use)
-    for (const { count, ...permission } of denials) this.noteDenial(accessorId, permission, count)
   }
 
   note(accessorId: string, use: Use): void {
@@ -104,29 +90,16 @@ export class Usage implements UsageRecord {
     uses.set(namespace, new Map(fewer.map((each) => [keyOf(each), each])))
   }
 
-  noteDenial(
-    accessorId: string,
-    { resource, access, name, namespace }: NamespacedPermission,
-    count = 1,
-  ): void {
-    const { denials, reported } = this.#usageOf(accessorId)
-    const permission = { resource, access, name, ...(namespace && { namespace }) }
-    const key = keyOf(permission)
-    const known = denials.get(key)
-    if (known) {
-      known.count += count
-      return
-    }
-    const kind = `${resource} ${access}`
-    if (!reported.has(kind)) this.#onDenial({ accessorId, ...permission })
+  noteDenial(accessorId: string, right: Use, origin?: Origin): void {
+    const { reported } = this.#usageOf(accessorId)
+    const kind = `${right.resource} ${right.access}`
+    this.#onDenial({ accessorId, result: 'trial', right }, { origin, isFirst: !reported.has(kind) })
     reported.add(kind)
-    if (denials.size < denialsMax) denials.set(key, { ...permission, count })
   }
 
   #usageOf(accessorId: string): Seen {
     const usage: Seen = this.#byToken.get(accessorId) ?? {
       uses: new BoundedMap({ countMax: namespacesMax + 1 }),
-      denials: new Map(),
       reported: new Set(),
     }
     this.#byToken.set(accessorId, usage)
@@ -142,21 +115,28 @@ class ObservedAuthorizer implements Authorizer {
   readonly id: string
   readonly isTrial = true
   readonly #accessorId: string
-  readonly #real: Authorizer
+  readonly enforced: Authorizer
   readonly #usage: Usage
   readonly #namespace: string | undefined
+  readonly #origin: Origin | undefined
 
-  constructor({ accessorId, authorizer }: Caller, usage: Usage, namespace?: string) {
+  constructor({ accessorId, authorizer }: Caller, usage: Usage, namespace?: string, origin?: Origin) {
     this.id = `${authorizer.id} of ${accessorId}`
     this.#accessorId = accessorId
-    this.#real = authorizer
+    this.enforced = authorizer
     this.#usage = usage
     this.#namespace = namespace
+    this.#origin = origin
   }
 
   in(namespace: string): Authorizer {
-    const caller = { accessorId: this.#accessorId, authorizer: authorizerIn(this.#real, namespace) }
-    return new ObservedAuthorizer(caller, this.#usage, namespace)
+    const caller = { accessorId: this.#accessorId, authorizer: authorizerIn(this.enforced, namespace) }
+    return new ObservedAuthorizer(caller, this.#usage, namespace, this.#origin)
+  }
+
+  usedFrom(origin: Origin): Authorizer {
+    const caller = { accessorId: this.#accessorId, authorizer: this.enforced }
+    return new ObservedAuthorizer(caller, this.#usage, this.#namespace, origin)
   }
 
   allowsAnyRecord(): boolean {
@@ -164,11 +144,11 @@ class ObservedAuthorizer implements Authorizer {
   }
 
   allows(resource: Resource, access: Access, name: string): boolean {
-    return this.#decide(this.#real.allows(resource, access, name), { resource, access, name })
+    return this.#decide(this.enforced.allows(resource, access, name), { resource, access, name })
   }
 
   allowsAllBelow(resource: Resource, access: Access, prefix: string): boolean {
-    const isAllowed = this.#real.allowsAllBelow(resource, access, prefix)
+    const isAllowed = this.enforced.allowsAllBelow(resource, access, prefix)
     // Other permission checks only determine whether each record must be checked individually, which trial mode needs to see.
     if (resource !== 'key') return isAllowed && protectedResources.includes(resource)
     if (!isAllowed && access !== 'write') return false
@@ -187,7 +167,7 @@ class ObservedAuthorizer implements Authorizer {
   #decide(isAllowed: boolean, use: Use): boolean {
     if (!isAllowed && protectedResources.includes(use.resource)) return false
     this.#usage.note(this.#accessorId, this.#located(use))
-    if (!isAllowed) this.#usage.noteDenial(this.#accessorId, this.#located(use))
+    if (!isAllowed) this.#usage.noteDenial(this.#accessorId, this.#located(use), this.#origin)
     return true
   }
 }

@@ -22,18 +22,18 @@ export function loggableUrl(
   const start = secretStartIn(path)
   const safePath = isFound
     ? path
-    : withoutSecrets(start === undefined ? path : `${start}${hidden}`, request, mayHaveSecretIds)
+    : withoutSecrets(start === undefined ? path : `${start}${hidden}`, tokenOf(request), mayHaveSecretIds)
   const shownPath = withNamespacePrefix(request.namespace, safePath)
   if (query === '') return shownPath
   // An identity provider sends the browser here with an authorization code.
   if (/\/oidc\/callback\/?$/.test(path)) return `${shownPath}?${hidden}`
-  return `${shownPath}?${withoutSecrets(query.split('&').map(withoutValue).join('&'), request, mayHaveSecretIds)}`
+  return `${shownPath}?${withoutSecrets(query.split('&').map(withoutValue).join('&'), tokenOf(request), mayHaveSecretIds)}`
 }
 
 /** The start of an ID still identifies its record, and leaves a secret too long to guess. */
-function withoutSecrets(text: string, request: Pick<ApiRequest, 'headers'>, shortensIds: boolean): string {
+export function withoutSecrets(text: string, secret: string, shortensIds = false): string {
   return text.replace(secretValue, `$1${hidden}`).replace(uuids, (id, start: string) => {
-    if (id === tokenOf(request)) return hidden
+    if (id === secret) return hidden
     return shortensIds ? `${start}-${hidden}` : id
   })
 }

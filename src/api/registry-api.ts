@@ -68,9 +68,10 @@ export function createRegistryApi(parts: RegistryApiParts, settings: ApiConfig):
   const dispatch = dispatcher(bound, {
     routes,
     log,
+    mayRetry: true,
     access: access && { ...access, applied, callers: recentCallers(access.callers, { clock, applied }) },
   })
-  const answer = access ? withConfirmedRefusals(dispatch, registry) : dispatch
+  const answer = access ? withConfirmedRefusals(dispatch, registry, access) : dispatch
   return (request) => {
     if (!request.route.isWrite) reads.add(1)
     request.lease?.onRepeat(countRead)

@@ -7,11 +7,25 @@ import {
   type Authorizer,
   type Caller,
   type Callers,
+  type Origin,
   type Permission,
   type Resource,
 } from '../ports/access.ts'
+import {
+  emptyLookup,
+  refusalOf,
+  type Denial,
+  type DenialRecorder,
+  type LookupKind,
+} from '../ports/denials.ts'
 import type { ApiReply, ApiRequest } from '../ports/request.ts'
-import { omissionsHeader, type ClassifiedRequest, type RoutePermission } from '../ports/route.ts'
+import {
+  firstAgentOf,
+  observerHeader,
+  omissionsHeader,
+  type ClassifiedRequest,
+  type RoutePermission,
+} from '../ports/route.ts'
 import { anonymousAccessorId, failure, RegistryError } from '../base/failure.ts'
 import { authorFrom, type Author } from '../state/author.ts'
 import { nameInPath } from './name-in-path.ts'
@@ -37,6 +51,7 @@ export interface AccessControl {
   /** Adds the permissions that a caller has only for this request. */
   readonly forRequest?: (caller: Caller, request: ClassifiedRequest) => Caller
   readonly nodeName: string
+  readonly denials?: DenialRecorder
   /** Listing keys needs the access `list` for the prefix (`acl.enable_key_list_policy`). */
   readonly isListingRestricted: boolean
   /** Index of the last log entry that the permissions are based on; undefined if they come from another agent. */
@@ -45,6 +60,14 @@ export interface AccessControl {
   readonly followsState?: boolean
   /** This is a server outside the primary datacenter. */
   readonly isSecondary?: boolean
+}
+
+const originOf = (request: ApiRequest): Origin => ({ host: firstAgentOf(request), secret: tokenOf(request) })
+
+/** The web UI and some commands try reads that they can do without. Nobody needs a right for those. */
+export function noteDenial({ denials }: AccessControl, request: ClassifiedRequest, denial: Denial): void {
+  const isOptional = !request.route.isWrite && observerHeader in request.headers
+  if (!isOptional) denials?.note(denial, originOf(request))
 }
 
 /** Clients that can work without ACLs continue after this error. */
@@ -144,7 +167,17 @@ export class Rights {
   /** Throws `access.denied` unless all names that begin with `prefix` are allowed. */
   requireAllBelow(resource: Resource, access: Access, prefix: string): void {
     if (this.#caller?.authorizer.allowsAllBelow(resource, access, prefix) ?? true) return
-    throw this.refusal(resource, access, prefix)
+    throw this.refusal(resource, access, prefix, true)
+  }
+
+  /** For a denial that does not become status 403. The dispatcher records those. */
+  noteDenial(denial: Denial | undefined): void {
+    if (denial && this.#control && this.#request) noteDenial(this.#control, this.#request, denial)
+  }
+
+  /** Records a read that finds nothing because the caller lacks a right. */
+  noteLookup(kind: LookupKind, name: string): void {
+    if (this.#caller) this.noteDenial(emptyLookup(this.#caller, kind, name, this.#control?.namespace))
   }
 
   /** The permissions for another request, such as the same one with another token. */
@@ -164,7 +197,7 @@ export class Rights {
   }
 
   /** Unknown permissions are not reported as a denial, because clients treat status 403 as final and drop their data. */
-  refusal(resource: Resource, access: Access, name = ''): Error {
+  refusal(resource: Resource, access: Access, name = '', isBelow = false): Error {
     if (this.#caller?.isUnresolved) {
       const error = failure('access.unresolved')
       if (!this.#request?.route.isLivenessProbe) return error
@@ -172,7 +205,7 @@ export class Rights {
     }
     const token = this.#caller?.accessorId ?? anonymousAccessorId
     const namespace = namespaceOfRight(resource, this.#control?.namespace)
-    return failure('access.denied', { token, permission: `${resource}:${access}`, name, namespace })
+    return refusalOf(token, { resource, access, name, isBelow, namespace })
   }
 
   /** Whether the state has changed since the permissions were looked up. */
@@ -194,8 +227,11 @@ export class Rights {
     return undefined
   }
 
-  #take(caller: Caller): void {
-    this.#caller = (this.#request && this.#control?.forRequest?.(caller, this.#request)) ?? caller
+  #take(found: Caller): void {
+    const request = this.#request
+    const onTrial = request && found.authorizer.usedFrom?.(originOf(request))
+    const caller = onTrial ? { ...found, authorizer: onTrial } : found
+    this.#caller = (request && this.#control?.forRequest?.(caller, request)) ?? caller
     this.#checkRoute()
   }
 

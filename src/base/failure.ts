@@ -1,5 +1,7 @@
 /** The accessor ID of the anonymous token, as in Consul. */
 export const anonymousAccessorId = '00000000-0000-0000-0000-000000000002'
+/** In denials and in trial mode, all tokens that do not exist count as this one. */
+export const unknownAccessorId = 'unknown'
 
 /**
  * All errors that users can cause or encounter. Internal bugs are not listed here; see `invariant`. `status` is
@@ -225,6 +227,11 @@ export const failures = {
         : ''
       return `Permission denied: ${who} lacks permission '${d.permission}'${where}${inside}${hint}`
     },
+  },
+  'access.changed': {
+    status: 409,
+    say: (d: { id: string; cas: number }) =>
+      `the policy ${d.id} has changed since index ${d.cas}; read it again, and repeat the update`,
   },
   'access.unknown-token': { status: 403, say: () => 'ACL not found' },
   'access.unknown-method': {

@@ -56,6 +56,7 @@ export async function openListeners(parts: Parts, shutdown: Shutdown): Promise<O
     apiInAgentDefault: routes.classified(entryPoints.watches),
     tokens: features.tokens,
     callers: role.control?.callers,
+    denials: role.control?.denials,
     grpcTls: autoEncrypt?.forHttps(certificates.grpc) ?? certificates.grpc,
     refusals: basics.refusals,
     xdsObserver: features.xdsObserver,
@@ -135,6 +136,7 @@ function serveDns({
     handler: routes.classified(dns),
     access: role.control && {
       callers: role.control.callers,
+      denials: role.control.denials,
       secret: () => features.tokens?.get('dns') ?? '',
     },
   })

@@ -14,12 +14,15 @@ interface RightsParts {
 }
 
 const nothing: Authorizer = { id: 'nothing', allows: () => false, allowsAllBelow: () => false }
+const unresolved: Caller = { accessorId: 'unresolved', authorizer: nothing, isUnresolved: true }
 /** While the state stays the same, the token is not checked for every query, because that would take longer than answering it. */
 const recheckMs = 100
 /** A client agent keeps checking the token for this long after the last query. An idle agent must not query servers. */
 const inUseMs = 60_000
 
 export class NameRights {
+  /** Undefined before the first check of the token, and while it is rejected. */
+  caller: Caller | undefined
   readonly #parts: RightsParts
   readonly #listeners: (() => void)[] = []
   #authorizer = nothing
@@ -67,7 +70,7 @@ export class NameRights {
       this.#isAsync = found instanceof Promise
       if (!(found instanceof Promise)) return this.#take(found)
       // Queries wait for the permissions of a new token, instead of using those of the previous one.
-      if (isNew) this.#take({ authorizer: nothing, isUnresolved: true })
+      if (isNew) this.#take(unresolved)
       found.then(
         (caller) => secret === this.#secret && this.#take(caller),
         (error: unknown) => secret === this.#secret && this.#refuse(error),
@@ -99,10 +102,9 @@ export class NameRights {
     return this.#parts.registry?.isCaughtUp() ?? true
   }
 
-  readonly #take = (
-    { authorizer, isUnresolved = false }: Omit<Caller, 'accessorId'>,
-    refusal?: Error,
-  ): void => {
+  readonly #take = (caller: Caller | undefined, refusal?: Error): void => {
+    const { authorizer = nothing, isUnresolved = false } = caller ?? {}
+    this.caller = caller
     this.#refusal = refusal
     if (!isUnresolved) this.#known.resolve()
     else if (this.#isSettled) this.#known = Promise.withResolvers()
@@ -112,5 +114,5 @@ export class NameRights {
     for (const run of this.#listeners) run()
   }
 
-  readonly #refuse = (error: unknown): void => this.#take({ authorizer: nothing }, error as Error)
+  readonly #refuse = (error: unknown): void => this.#take(undefined, error as Error)
 }

@@ -28,6 +28,8 @@ export type DnsObserver = (sought: QueriedName, sender: string, nowMs: number) =
 export interface ResponderParts {
   readonly observer?: DnsObserver | undefined
   readonly onRefusal?: ((name: string, sender: string, rule: PortRule) => void) | undefined
+  /** Runs for each query whose name was not found, perhaps because the token may not read it. */
+  readonly onMissing?: ((sought: QueriedName) => void) | undefined
   readonly directory: Directory
   readonly declaredNames?: readonly DeclaredName[] | undefined
   readonly freshnessOf: (settings: DnsConfig) => Freshness
@@ -139,6 +141,7 @@ export class Responder {
   #observe({ sought, refused }: Answer, sender: string, nowMs: number): void {
     const { observer, onRefusal, directory } = this.#parts
     if (sought) observer?.(sought, sender, nowMs)
+    if (sought?.isFound === false) this.#parts.onMissing?.(sought)
     if (refused !== undefined && directory.rule) onRefusal?.(refused, sender, directory.rule)
   }
 

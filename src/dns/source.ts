@@ -1,6 +1,7 @@
 /** Where DNS finds the records of one namespace: in the state, in the cache, or at a server. */
 import type { DnsConfig } from '../config/dns.ts'
 import type { Callers } from '../ports/access.ts'
+import { emptyLookup, type DenialRecorder } from '../ports/denials.ts'
 import type { RegistryReader } from '../ports/registry.ts'
 import type { ApiHandler } from '../ports/request.ts'
 import type { Tools } from '../ports/tools.ts'
@@ -22,10 +23,16 @@ export interface SourceParts extends Tools {
   /** Only on a client agent. */
   readonly layer?: DirectoryLayer | undefined
   /** Determines which names may be answered. Undefined while ACLs are disabled. */
-  readonly access?: { readonly callers: Callers; readonly secret: () => string } | undefined
+  readonly access?:
+    | {
+        readonly callers: Callers
+        readonly secret: () => string
+        readonly denials?: DenialRecorder | undefined
+      }
+    | undefined
 }
 
-export interface Source extends Pick<ResponderParts, 'directory' | 'freshnessOf' | 'rights'> {
+export interface Source extends Pick<ResponderParts, 'directory' | 'freshnessOf' | 'rights' | 'onMissing'> {
   /** The directory for the listener of a namespace. */
   forListener?(namespace: string): ResponderParts['directory']
   reconfigure(config: DnsConfig): void
@@ -43,6 +50,11 @@ export function openSource(parts: SourceParts, config: DnsConfig, onRightsChange
   })
   return {
     ...directoryOf(parts, far, rights),
+    onMissing({ label, name, namespace }) {
+      if (!rights?.caller || (label !== 'service' && label !== 'node')) return
+      const denial = emptyLookup(rights.caller, label, name, namespace)
+      if (denial) parts.access?.denials?.note(denial, { secret: parts.access.secret() })
+    },
     reconfigure: (next) => far.reconfigure(next),
     conditions: () => rights?.conditions() ?? [],
     stop: () => far.stop(),

@@ -53,9 +53,9 @@ export async function startDns(parts: DnsParts, config: DnsConfig, datacenter: s
   parts.metrics.gauge('dns.answers', () => responders.reduce((sum, each) => sum + each.cachedAnswers, 0))
   const batch = await openBatch(log)
   const responderFor = (directory: ResponderParts['directory']): Responder => {
-    const { freshnessOf, rights } = source
+    const { freshnessOf, rights, onMissing } = source
     const responder = new Responder(
-      { ...parts, directory, freshnessOf, rights, log, wallNowMs: Date.now },
+      { ...parts, directory, freshnessOf, rights, onMissing, log, wallNowMs: Date.now },
       config,
       datacenter,
     )

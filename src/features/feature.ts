@@ -20,6 +20,7 @@ import type { GossipPool } from '../gossip/index.ts'
 import type { Caller, Callers } from '../ports/access.ts'
 import type { AgentTokens } from '../ports/agent-tokens.ts'
 import type { ConditionSink } from '../ports/conditions.ts'
+import type { DenialRecorder } from '../ports/denials.ts'
 import type { Registry } from '../ports/registry.ts'
 import type { Replicator } from '../ports/replication.ts'
 import type { ApiHandler } from '../ports/request.ts'
@@ -126,6 +127,8 @@ export interface ServingPorts extends Pick<AgentPorts, 'tokens' | 'callers'> {
   readonly apiInAgentDefault: ApiHandler
   /** Undefined if the agent records no consumers. */
   readonly xdsObserver?: XdsObserver | undefined
+  /** Undefined if ACLs are disabled. */
+  readonly denials?: DenialRecorder | undefined
   /** Reports what the namespace guard refuses. */
   readonly refusals: Pick<Refusals, 'note'>
   /** For `ports.grpc_tls`. */

@@ -58,23 +58,10 @@ export interface Use extends NamespacedPermission {
   readonly isBelow?: boolean
 }
 
-/** An access that trial mode allowed although the token lacks the permission. */
-export interface Denial extends NamespacedPermission {
-  readonly accessorId: string
-  /** Repeated reads of the same result are counted once per change. */
-  readonly count: number
-}
-
 /** The accesses that trial mode recorded on this agent. */
 export interface UsageRecord {
   usesOf(accessorId: string): readonly Use[]
-  denials(): readonly Denial[]
-  /** Adds the token usage that a client agent recorded. */
-  add(seen: {
-    readonly accessorId: string
-    readonly uses: readonly Use[]
-    readonly denials: readonly Omit<Denial, 'accessorId'>[]
-  }): void
+  note(accessorId: string, use: Use): void
 }
 
 /** The permissions of a token in one namespace. Immutable: if the permissions change, the token gets another one. */
@@ -88,6 +75,10 @@ export interface Authorizer {
   allowsAllBelow(resource: Resource, access: Access, prefix: string): boolean
   /** In trial mode, `allowsAllBelow` may be false although every name is allowed, so that each use is recorded. */
   readonly isTrial?: true
+  /** Only in trial mode: the permissions without it. */
+  readonly enforced?: Authorizer
+  /** Only in trial mode: the same permissions, whose denials are recorded with this origin. */
+  usedFrom?(origin: Origin): Authorizer
   /**
    * Only in trial mode: records the scope of a read. The rows of its result do not show the scope, because keys, instances and nodes may
    * be added later.
@@ -97,8 +88,8 @@ export interface Authorizer {
   readId?(resource: ListedResource): string
   /** Call `authorizerIn`. Without this method, nothing is allowed outside `default`. */
   in?(namespace: string): Authorizer
-  /** Call `hasRightIn`. */
-  allowsAnyRecord?(): boolean
+  /** Whether any name of the resource may be read. For all that a namespace has, call `hasRightIn`. */
+  allowsAnyRecord?(resource?: Resource): boolean
 }
 
 /** Allows nothing. */
@@ -120,6 +111,14 @@ export function hasRightIn(authorizer: Authorizer, namespace: string): boolean {
  */
 export function readerIdOf(authorizer: Authorizer, resources: readonly ListedResource[]): string {
   return resources.map((resource) => authorizer.readId?.(resource) ?? authorizer.id).join(' ')
+}
+
+/** Where a request came from. */
+export interface Origin {
+  /** The agent that first received it. Undefined if that is this one. */
+  readonly host?: string | undefined
+  /** The secret of the caller's token, so that it can be removed from a name. It is not kept. */
+  readonly secret?: string | undefined
 }
 
 export type ReadScope = Omit<Use, 'access' | 'namespace'>

@@ -96,9 +96,13 @@ function detailsOf(
   }
 }
 
-export function reportRequest({ id, node }: Reporter, conditions: readonly Condition[]): ApiRequest {
+export const reporterHeaders = ({ id, node }: Reporter): ApiRequest['headers'] => ({
+  [reporterHeader]: `${id} ${node}`,
+})
+
+export function reportRequest(self: Reporter, conditions: readonly Condition[]): ApiRequest {
   const request = apiRequest('PUT', conditionsPath, withinLimits(conditions))
-  return { ...request, headers: { [reporterHeader]: `${id} ${node}` } }
+  return { ...request, headers: reporterHeaders(self) }
 }
 
 /** Undefined unless an agent has created the request as its report. */

@@ -4,6 +4,7 @@ import type { PeerCertificate } from 'node:tls'
 import { Cancellation } from '../base/cancellation.ts'
 import { codeHeader, codeOf } from '../base/error-code.ts'
 import { RegistryError } from '../base/failure.ts'
+import type { Denial } from './denials.ts'
 import type { Lease } from './lease.ts'
 import type { Commit, Receipt, Stamp, StampGuard } from './stamp.ts'
 
@@ -63,6 +64,8 @@ export interface ApiRequest {
 export interface Peer {
   /** The peer's IP address; empty if it is unknown. */
   readonly address: string
+  /** The name that the peer has given. Agents of Consul and of 0.11.0 give none. */
+  readonly node?: string | undefined
   /** The peer is a Consul agent. */
   readonly isLegacy: boolean
   /** The ID of the cluster that a client agent belongs to. */
@@ -112,6 +115,8 @@ export interface ApiReply {
   readonly hasReceipt?: boolean | undefined
   /** How far the server at the other end of the link was when it replied. Undefined below format level 6. */
   readonly commit?: Commit | undefined
+  /** What to record if this refusal is final. It is not passed on to other agents. */
+  readonly denial?: Denial | undefined
 }
 
 /** Marks a stream as a text that ends, although its length is not known yet. */

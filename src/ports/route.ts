@@ -1,5 +1,6 @@
 /** The properties of API endpoints. */
 import type { Access, Resource } from './access.ts'
+import type { LookupKind } from './denials.ts'
 import type { ApiReply, ApiRequest } from './request.ts'
 import type { RequestScope } from './scope.ts'
 
@@ -140,6 +141,8 @@ export interface RouteFacts {
   readonly isLeasable?: boolean
   /** The response lists the instances for the name in the path. Without servers, a client agent corrects its own instances in it. */
   readonly listsInstances?: InstanceList
+  /** What it reads, if a caller without the right gets an empty result instead of a refusal. */
+  readonly looksUp?: LookupKind
   /** Its caller uses what the path names, and so counts as a consumer. */
   readonly consumes?: Consumption
   /** `discovery_max_stale` applies to it. */
@@ -189,8 +192,23 @@ export function isWriteMethod(method: string): boolean {
   return method !== 'GET' && method !== 'HEAD' && method !== 'OPTIONS'
 }
 
-/** Set on a request that one server has forwarded to another. It is never forwarded a second time. */
+/**
+ * Set on a request that one server has forwarded to another. It is never forwarded a second time. The value is the
+ * agent that sent it to the first server, or `1` if there is none.
+ */
 export const forwardedHeader = 'x-proconsul-forwarded'
+
+export const forwardedHeaders = ({ headers, peer }: ApiRequest): ApiRequest['headers'] => ({
+  ...headers,
+  [forwardedHeader]: peer?.node || peer?.address || '1',
+})
+
+/** The name, or else the address, of the agent that first received a request. Undefined if that is this one. */
+export function firstAgentOf({ headers, peer }: ApiRequest): string | undefined {
+  const earlier = headers[forwardedHeader] ?? '1'
+  return earlier === '1' ? peer?.node || peer?.address : earlier
+}
+
 /** The ID of the cluster that the sender expects. */
 export const clusterHeader = 'x-proconsul-cluster'
 

@@ -20,6 +20,7 @@ import {
   type ClassifiedHandler,
   type ClassifiedRequest,
   forwardedHeader,
+  forwardedHeaders,
   needsLeader,
 } from '../ports/route.ts'
 import type { ServerDirectory } from '../agent/membership/server-directory.ts'
@@ -139,7 +140,7 @@ async function attempt(
   if (role === 'leader') return attempts.send(api)
   if (leader === undefined || leaderAddress === undefined) return replyOf(failure('raft.no-leader'))
   const forward: ClassifiedHandler = async (request) => {
-    const headers = { ...request.headers, [forwardedHeader]: '1' }
+    const headers = forwardedHeaders(request)
     const reply = await link.request(servers.addressOf(leader, leaderAddress), { ...request, headers })
     delivery.hasReply = !request.cancellation.cancelled
     // The caller can then read its own write from this server. If this server lags behind, the write has succeeded

@@ -10,6 +10,7 @@ import {
   type ClassifiedHandler,
   type ClassifiedRequest,
   forwardedHeader,
+  forwardedHeaders,
   needsLeader,
 } from '../ports/route.ts'
 import type { RaftServer } from '../raft/index.ts'
@@ -87,7 +88,7 @@ async function ask(
   request: ClassifiedRequest,
 ): Promise<ApiReply | undefined> {
   try {
-    const headers = { ...request.headers, [forwardedHeader]: '1' }
+    const headers = forwardedHeaders(request)
     const reply = await link.request(address, { ...request, headers })
     return hadNoEffect(reply) ? undefined : reply
   } catch (error) {

@@ -3,16 +3,18 @@ import { Authorizers } from '../../src/access/authorizers.ts'
 import { readPolicy } from '../../src/access/read-policy.ts'
 import { suggestPolicy } from '../../src/access/suggest.ts'
 import { Usage } from '../../src/access/usage.ts'
-import type { Authorizer, Denial } from '../../src/ports/access.ts'
+import type { Authorizer } from '../../src/ports/access.ts'
 import { seesNodeTotals } from '../../src/api/reading/visibility.ts'
 
 const authorizers = new Authorizers({ defaultPolicy: 'deny', hash: (text) => text })
-let told: Omit<Denial, 'count'>[]
+let told: string[]
 let usage: Usage
 
 beforeEach(() => {
   told = []
-  usage = new Usage((denial) => told.push(denial))
+  usage = new Usage(({ accessorId, right }, { isFirst }) =>
+    told.push(`${accessorId} ${right?.access} ${right?.name}${isFirst ? ', first' : ''}`),
+  )
 })
 
 const observed = (accessorId: string, policy = ''): Authorizer =>
@@ -34,21 +36,17 @@ describe('trial mode', () => {
     expect([admin.allows('acl', 'write', ''), admin.allows('keyring', 'read', '')]).toEqual([true, true])
   })
 
-  test('reports each denied permission of a token once, and counts repetitions', () => {
+  test("reports each denial, and marks the first of a token's permission", () => {
     const shop = observed('shop', 'key "a" { policy = "read" }')
     for (const name of ['a', 'b', 'c', 'b']) shop.allows('key', 'read', name)
     shop.allows('key', 'write', 'a')
     observed('other').allows('key', 'read', 'b')
     expect(told).toEqual([
-      { accessorId: 'shop', resource: 'key', access: 'read', name: 'b' },
-      { accessorId: 'shop', resource: 'key', access: 'write', name: 'a' },
-      { accessorId: 'other', resource: 'key', access: 'read', name: 'b' },
-    ])
-    expect(usage.denials()).toEqual([
-      { accessorId: 'shop', resource: 'key', access: 'read', name: 'b', count: 2 },
-      { accessorId: 'shop', resource: 'key', access: 'read', name: 'c', count: 1 },
-      { accessorId: 'shop', resource: 'key', access: 'write', name: 'a', count: 1 },
-      { accessorId: 'other', resource: 'key', access: 'read', name: 'b', count: 1 },
+      'shop read b, first',
+      'shop read c',
+      'shop read b',
+      'shop write a, first',
+      'other read b, first',
     ])
   })
 
@@ -82,7 +80,6 @@ test('however much a token does, no more than a thousand uses are remembered, wh
   for (const name of names) token.allows('key', 'write', name)
   token.allows('event', 'write', 'deploy')
   expect(usage.usesOf('busy').length).toBeLessThanOrEqual(1_000)
-  expect(usage.denials().length).toBeLessThanOrEqual(1_000)
   const suggested = authorizers.of([readPolicy(suggestPolicy(usage.usesOf('busy')), 'request')])
   expect(names.filter((name) => !suggested.allows('key', 'write', name))).toEqual([])
   expect(suggested.allows('event', 'write', 'deploy')).toBe(true)
@@ -93,8 +90,8 @@ test('the most recently used tokens are kept', () => {
     observed(`token-${at}`).allows('key', 'read', 'a')
     observed('busy').allows('key', 'read', 'b')
   }
-  expect(new Set(usage.denials().map(({ accessorId }) => accessorId)).size).toBe(4_096)
   expect(usage.usesOf('busy')).toHaveLength(1)
   expect(usage.usesOf('token-4999')).toHaveLength(1)
   expect(usage.usesOf('token-0')).toEqual([])
+  expect(usage.take()).toHaveLength(4_096)
 })

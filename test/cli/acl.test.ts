@@ -410,12 +410,12 @@ test('explain names the rule that decides', async () => {
   expect(sent()).toEqual({ Resource: 'key', Segment: 'shop/a:b', Access: 'write' })
 })
 
-test('denials lists tokens with the permissions that they lack', async () => {
+test('denials shows the shorter rows of a server of 0.11.0', async () => {
   expect((await run('acl', 'denials')).stdout).toBe(
     [
-      'Token                                 Permission     Name      Count',
-      '4be56c77-8244-4c7d-b08c-667b8c71baed  key:write      "shop/a"  12',
-      'anonymous                             operator:read  ""        1\n',
+      'Last  Count  Token      Host  Missing             Result',
+      '      12     4be56c77         key:write "shop/a"  allowed (trial)',
+      '      1      anonymous        operator:read       allowed (trial)\n',
     ].join('\n'),
   )
 })

@@ -1,6 +1,8 @@
 /** One server with access control and its tokens, without sockets. */
 import { builtInPolicies, managementPolicyId } from '../../src/access/built-in.ts'
+import { serverRowsMax } from '../../src/access/denial-table.ts'
 import type { Usage } from '../../src/access/usage.ts'
+import { Denials } from '../../src/features/acl/denials/recorder.ts'
 import { StateCallers } from '../../src/features/acl/tokens/token-resolver.ts'
 import type { AclSettings } from '../../src/ports/acl.ts'
 import { anonymousAccessorId } from '../../src/base/failure.ts'
@@ -20,6 +22,7 @@ type Answered = Awaited<ReturnType<typeof ask>>
 export interface AclWorld {
   readonly registry: LocalRegistry
   readonly api: ApiHandler
+  readonly denials: Denials
   /** Of timers. */
   readonly clock: ManualClock
   /** `[reset index]`, if an operator has left one. */
@@ -48,7 +51,10 @@ export function aclWorld(changes: Partial<AclSettings> = {}, trial?: Usage): Acl
   }
   const late: { callers?: Callers } = {}
   const of: Callers['of'] = (secret) => late.callers?.of(secret) ?? Promise.reject(new Error('too early'))
+  const wall = { nowMs: Date.parse('2026-12-24T08:00:00Z') }
+  const denials = new Denials(acl.nodeName, serverRowsMax, { nowMs: () => wall.nowMs })
   const access = {
+    denials,
     callers: { of: trial ? async (secret: string) => trial.observed(await of(secret)) : of },
     nodeName: 'n1',
     isListingRestricted: false,
@@ -57,19 +63,19 @@ export function aclWorld(changes: Partial<AclSettings> = {}, trial?: Usage): Acl
   const { registry, clock, api } = registryWorld({}, access, acl)
   let ids = 0
   registry.newId = () => `aaaaaaaa-0000-4000-8000-${String(++ids).padStart(12, '0')}`
-  const world: AclWorld = {
+  const world: AclWorld = Object.assign(wall, {
+    denials,
     registry,
     api,
     clock,
     resets,
-    nowMs: Date.parse('2026-12-24T08:00:00Z'),
-    ask: (line, body = '', secret = management, more = {}) =>
+    ask: (line: string, body: object | string = '', secret = management, more = {}) =>
       ask(api as Parameters<typeof ask>[0], line, {
         body,
         headers: secret === '' ? {} : { 'x-consul-token': secret },
         ...more,
       }),
-  }
+  })
   registry.nowMs = () => world.nowMs
   late.callers = new StateCallers({ registry, log, wallNowMs: () => world.nowMs }, acl)
   const secretHash = (secretId: string) => ({ secretId, secretHash: registry.hashOf(secretId) })

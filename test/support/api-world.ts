@@ -19,6 +19,7 @@ import { Cancellation } from '../../src/base/cancellation.ts'
 import { silentLogger } from '../../src/base/logger.ts'
 import { silentMetrics } from '../../src/base/metrics.ts'
 import { StateDirectory } from '../../src/dns/index.ts'
+import { Denials } from '../../src/features/acl/denials/recorder.ts'
 import { aclHandlers } from '../../src/features/acl/handlers.ts'
 import { historyHandlers } from '../../src/features/history/server.ts'
 import { meshCatalogHandlers } from '../../src/features/mesh/catalog/server.ts'
@@ -169,7 +170,14 @@ export function registryWorld(
       entryHandlers(),
       exportHandlers('dc1'),
       consumersWithoutPool(clock, registry),
-      ...(acl ? [aclHandlers(acl)] : []),
+      ...(acl
+        ? [
+            aclHandlers(
+              acl,
+              access?.denials instanceof Denials ? access.denials : new Denials('n1', 10, clock),
+            ),
+          ]
+        : []),
     ],
     defaultPolicy: acl?.defaultPolicy ?? 'allow',
     ...(answerBytesMax !== undefined && { answerBytesMax }),

@@ -150,7 +150,11 @@ export const access: Topic = {
       returns: policy,
     }),
     operation('updatePolicy', 'PUT /v1/acl/policy/{id}', 'Replace a policy', {
-      ...byId,
+      parameters: {
+        ...byId.parameters,
+        'cas?': integer('Replaces it only if this is still its `ModifyIndex`.'),
+      },
+      replies: { ...missing, 409: 'It has changed since `cas`.' },
       body: policyInput,
       returns: policy,
       headers: warnings,

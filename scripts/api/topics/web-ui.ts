@@ -184,6 +184,20 @@ const asked = {
   'Namespace?': 'The namespace that it applies in, if that is not `default`.',
 }
 
+const denial = model('Denial', 'A permission that a token lacked.', {
+  AccessorID: 'The token. With `unknown`, it does not exist, and the permission may be empty.',
+  'Description?': 'That of the token, or the user who logged in.',
+  ...asked,
+  'Prefix?': flag('It was needed for all names that begin with `Segment`.'),
+  'Hidden?': flag('The caller may not read the name, so `Segment` is `<hidden>`.'),
+  'Altered?': flag('The name was cut after 256 bytes, or a secret was removed from it.'),
+  'Result?': choice(['refused', 'empty', 'trial'], 'What became of the requests. Trial mode allowed them.'),
+  Count: integer('How often.'),
+  'LastSeen?': time('The last time.'),
+  'Hosts?': texts('The last five agents that received them, or `<hidden>`.'),
+  'Command?': 'The command that would grant the permission, quoted for a shell.',
+})
+
 const importFields = {
   Name: 'Its name.',
   Instances: object(counts, 'Its imported instances. One without a check counts as passing.'),
@@ -373,15 +387,19 @@ export const webUi: Topic = {
     operation('listRaftEvents', 'GET /v1/internal/raft/timeline', "List a server's Raft events", {
       returns: list(raftEvent, 'As the answering server saw them.'),
     }),
-    operation('listDenials', 'GET /v1/internal/acl/denials', 'List what trial mode would deny', {
-      returns: list(
-        model('Denial', 'A permission that a token lacked.', {
-          AccessorID: 'The token.',
-          ...asked,
-          Count: integer('How often.'),
-        }),
-        'The most frequent first.',
-      ),
+    operation('listDenials', 'GET /v1/internal/acl/denials', 'List what ACLs have denied', {
+      parameters: {
+        'accessor?': 'Only those of this token, or of `unknown` ones.',
+        'node?': 'Only those seen on this host.',
+        'since?': 'Only those seen within this time, such as `10m`.',
+      },
+      returns: list(denial, 'The most recent first.'),
+      headers: {
+        'X-Proconsul-Servers-Answered': 'The number of servers whose denials are listed.',
+        'X-Proconsul-Servers-Missing': 'The others, percent-encoded and separated by commas.',
+        'X-Proconsul-Denials-Since': 'The time from which all servers that answered have records.',
+        'X-Proconsul-Denials-Dropped': 'How many rows were dropped to make room.',
+      },
     }),
     operation('checkPermissions', 'POST /v1/internal/acl/authorize', "Check the token's permissions", {
       needs: 'none',

@@ -125,8 +125,13 @@ export class AccessControl extends Endpoints {
     return this.write('PUT', path`/v1/acl/policy`, { options, body: policy })
   }
 
-  updatePolicy(id: string, policy: PolicyDefinition, options?: RequestOptions): Promise<Policy> {
-    return this.write('PUT', path`/v1/acl/policy/${id}`, { options, body: policy })
+  /** With `cas`, rejects with the code `access.changed` unless that is still the policy's `ModifyIndex`. */
+  updatePolicy(
+    id: string,
+    policy: PolicyDefinition,
+    { cas, ...options }: RequestOptions & { readonly cas?: number } = {},
+  ): Promise<Policy> {
+    return this.write('PUT', path`/v1/acl/policy/${id}`, { options, query: { cas }, body: policy })
   }
 
   deletePolicy(id: string, options?: RequestOptions): Promise<boolean> {

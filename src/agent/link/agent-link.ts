@@ -15,6 +15,8 @@ interface AgentLinkParts {
   readonly credentials: OutgoingCredentials
   /** On a client agent, whose links lead only to its own cluster. */
   readonly own?: OwnCluster | undefined
+  /** Servers record it with the requests that they deny. */
+  readonly nodeName?: string
 }
 
 /** Sends API requests to other agents, over one stream per agent that the first request opens. */
@@ -23,6 +25,7 @@ export class AgentLink {
   readonly #datacenter: string
   readonly #credentials: OutgoingCredentials
   readonly #own: OwnCluster | undefined
+  readonly #nodeName: string | undefined
   readonly #limits: LinkLimits
   /** The connections that accept new requests. */
   readonly #connections = new Map<string, LinkConnection>()
@@ -34,11 +37,15 @@ export class AgentLink {
   #closed = false
   #lastConnectionId = 0
 
-  constructor({ log, datacenter, credentials, own }: AgentLinkParts, limits: LinkLimits = linkLimits) {
+  constructor(
+    { log, datacenter, credentials, own, nodeName }: AgentLinkParts,
+    limits: LinkLimits = linkLimits,
+  ) {
     this.#log = log
     this.#datacenter = datacenter
     this.#credentials = credentials
     this.#own = own
+    this.#nodeName = nodeName
     this.#limits = limits
     this.#timer = setInterval(() => this.#closeUnused(), limits.unusedMs).unref()
   }
@@ -156,6 +163,7 @@ export class AgentLink {
       credentials: this.#credentials,
       limits: this.#limits,
       own: this.#own,
+      nodeName: this.#nodeName,
       onEnd: (reason) => {
         // Only a stream that never opened is a failure to connect. A retired one used the old certificate, so
         // its failure must not delay a connection with the new one.

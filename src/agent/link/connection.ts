@@ -40,6 +40,7 @@ interface ConnectionParts {
   readonly credentials: OutgoingCredentials
   readonly limits: LinkLimits
   readonly own?: OwnCluster | undefined
+  readonly nodeName?: string | undefined
   /** Called when the stream ended, unless by `close`. */
   readonly onEnd: (reason: string) => void
 }
@@ -80,12 +81,16 @@ export class LinkConnection {
   /** The server has new certificates or keys. */
   isOutdated = false
 
-  constructor(target: Target, { id, credentials, limits, own, onEnd }: ConnectionParts) {
+  constructor(target: Target, { id, credentials, limits, own, nodeName, onEnd }: ConnectionParts) {
     this.id = id
     this.opening = this.#opening.promise
     this.target = target
     this.#limits = limits
-    const metadata = { datacenter: target.datacenter, ...(own?.clusterId && { cluster: own.clusterId }) }
+    const metadata = {
+      datacenter: target.datacenter,
+      ...(own?.clusterId && { cluster: own.clusterId }),
+      ...(nodeName && { node: Buffer.from(nodeName).toString('base64url') }),
+    }
     const method = linkService.Exchange
     const exchange = { ...target, credentials, metadata, method, openTimeoutMs, rarePings: true }
     this.#keepalive = new Keepalive({

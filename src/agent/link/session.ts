@@ -74,6 +74,7 @@ export class LinkSession {
     const expectedCluster = stream.metadata.get('cluster')[0]?.toString()
     this.#peer = {
       address,
+      node: Buffer.from(stream.metadata.get('node')[0]?.toString() ?? '', 'base64url').toString(),
       isLegacy: false,
       expectedCluster,
       certificate: () => stream.getAuthContext().sslPeerCertificate,

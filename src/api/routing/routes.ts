@@ -53,8 +53,8 @@ const discovery = { isDiscovery: true, hasAddresses: true } as const
 /** Served from the replicated state, here or on another agent. */
 export const registryRoutes: readonly Route<RegistryContext>[] = [
   ...sharing({ namespaces: 'each', isShareable: true, permission: 'by-record' }, [
-    get('/v1/kv/', kv.readKv, { consumes: { kind: 'key' }, isLeasable: true }),
-    get('/v1/kv-changes/', listChanges, { exposes: ['/v1/kv/*'] }),
+    get('/v1/kv/', kv.readKv, { consumes: { kind: 'key' }, looksUp: 'keys', isLeasable: true }),
+    get('/v1/kv-changes/', listChanges, { looksUp: 'keys', exposes: ['/v1/kv/*'] }),
     ...stamped(replayKeyWrite, [
       put('/v1/kv/', kv.writeKv, { permission: keyWrite, hasOwnBodyLimit: true, subject: 'kv/*' }),
       del('/v1/kv/', kv.deleteKv, { isAllWithoutName: true, subject: 'kv/*' }),
@@ -90,11 +90,12 @@ export const registryRoutes: readonly Route<RegistryContext>[] = [
     { ...discovery, namespaces: 'each', isShareable: true, isLeasable: true, permission: 'by-record' },
     [
       get('/v1/health/service/', health.readService, {
+        looksUp: 'service',
         consumes: { kind: 'service' },
         listsInstances: { of: 'service', hasChecks: true },
       }),
-      get('/v1/health/node/', health.readNodeChecks, { isUsedBySync: true }),
-      get('/v1/health/checks/', health.readServiceChecks),
+      get('/v1/health/node/', health.readNodeChecks, { looksUp: 'node', isUsedBySync: true }),
+      get('/v1/health/checks/', health.readServiceChecks, { looksUp: 'service' }),
       get('/v1/health/state/', health.readChecksInState),
       ...stamped(replayWrite, [
         put('/v1/catalog/register', registration.register, {
@@ -119,14 +120,15 @@ export const registryRoutes: readonly Route<RegistryContext>[] = [
         scope: 'cluster',
         permission: 'none',
       }),
-      get('/v1/catalog/nodes', catalog.listNodes, { scope: 'partition' }),
-      get('/v1/catalog/services', catalog.listServices),
+      get('/v1/catalog/nodes', catalog.listNodes, { looksUp: 'nodes', scope: 'partition' }),
+      get('/v1/catalog/services', catalog.listServices, { looksUp: 'services' }),
       get('/v1/catalog/service/', catalog.readService, {
+        looksUp: 'service',
         consumes: { kind: 'service' },
         listsInstances: { of: 'service', hasChecks: false },
       }),
-      get('/v1/catalog/node/', catalog.readNode),
-      get('/v1/catalog/node-services/', catalog.readNodeServices, { isUsedBySync: true }),
+      get('/v1/catalog/node/', catalog.readNode, { looksUp: 'node' }),
+      get('/v1/catalog/node-services/', catalog.readNodeServices, { looksUp: 'node', isUsedBySync: true }),
     ],
   ),
 
@@ -153,16 +155,22 @@ export const registryRoutes: readonly Route<RegistryContext>[] = [
   }),
   ...sharing({ namespaces: 'each', permission: 'by-record' }, [
     get('/v1/watch/kv/', watch.watchKeys, {
+      looksUp: 'keys',
       isEndless: true,
       exposes: ['/v1/kv/*'],
       consumes: { kind: 'key', isStream: true },
     }),
     get('/v1/watch/service/', watch.watchInstances, {
+      looksUp: 'service',
       isEndless: true,
       exposes: ['/v1/health/service/*'],
       consumes: { kind: 'service', isStream: true },
     }),
-    get('/v1/watch/services', watch.watchServices, { isEndless: true, exposes: ['/v1/catalog/services'] }),
+    get('/v1/watch/services', watch.watchServices, {
+      looksUp: 'services',
+      isEndless: true,
+      exposes: ['/v1/catalog/services'],
+    }),
   ]),
 
   ...sharing({ namespaces: 'shared', scope: 'cluster', isRateExempt: true }, [

@@ -1,6 +1,7 @@
 /** The permissions needed for the operations of a transaction. */
 import { noteAllBelow, noteName } from '../../access/read-scopes.ts'
 import { RegistryError } from '../../base/failure.ts'
+import { denialIn } from '../../ports/denials.ts'
 import type { Operation, OperationError, OperationRow } from '../../state/commands/operations.ts'
 import type { StateReader } from '../../state/reader.ts'
 import type { ServiceData } from '../../state/records.ts'
@@ -23,6 +24,7 @@ export function refusedOperations(
       return []
     } catch (error) {
       if (!(error instanceof RegistryError)) throw error
+      rights.noteDenial(denialIn(error))
       return { at, reason: error.message }
     }
   })
@@ -46,8 +48,10 @@ function requireOperation(
   const { verb } = operation
   if (operation.on === 'key') {
     const { key } = operation
-    if (keyReads.has(verb))
+    if (keyReads.has(verb)) {
+      rights.noteLookup(verb === 'get-tree' ? 'keys' : 'key', key)
       return (verb === 'get-tree' ? noteAllBelow : noteName)(rights.authorizer, 'key', key)
+    }
     if (verb === 'delete-tree') return rights.requireAllBelow('key', 'write', key)
     return rights.require('key', keyComparisons.has(verb) ? 'read' : 'write', key)
   }

@@ -90,14 +90,14 @@ export interface Answer {
   readonly alias: string | undefined
   /** Targets of the rows outside our domain. */
   readonly externalTargets: readonly string[]
-  /** Undefined unless the query is for a service or a declared name of this datacenter. */
+  /** Undefined unless the query is for a service, a missing node or a declared name of this datacenter. */
   readonly sought: QueriedName | undefined
   /** The name, if the port's guard refuses it, or would after the trial. */
   readonly refused: string | undefined
 }
 
 export interface QueriedName {
-  /** `service`, or the label of a declared name. */
+  /** `service`, `node`, or the label of a declared name. */
   readonly label: string
   readonly name: string
   readonly isFound: boolean

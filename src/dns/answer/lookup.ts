@@ -185,6 +185,7 @@ export class Lookup {
     if (subject.kind === 'address') return this.#literal(subject.ip, asked)
     if (subject.kind === 'node') {
       const found = this.#read(asked.directory.node(subject.node, asked.datacenter))
+      if (!found) this.#noteSought(asked, { label: 'node', name: subject.node, isFound: false })
       return found ? this.#node(found.node, asked) : this.#nothing(asked, rcode.noSuchName)
     }
     if (subject.kind === 'declared') return this.#declared(subject.declaration, subject.name, asked)

@@ -8,7 +8,8 @@ import * as api from './api/index.ts'
 
 export type AclApi = typeof api
 
-export function aclHandlers(acl: AclSettings): Handlers<RegistryContext> {
+export function aclHandlers(acl: AclSettings, denials: AclContext['denials']): Handlers<RegistryContext> {
   const deletions: AclContext['deletions'] = new Set()
-  return (core) => bindFeatureRoutes(aclRoutes, api, { ...core, acl, deletions })
+  const updates: AclContext['updates'] = new Set()
+  return (core) => bindFeatureRoutes(aclRoutes, api, { ...core, acl, denials, deletions, updates })
 }

@@ -11,7 +11,7 @@ export interface AgentAccess extends FeatureOnAgent {
   /** The tokens that this agent uses itself. */
   readonly tokens: AgentTokens
   /** Starts resolving tokens on a client agent. `ask` sends a request to any server in the datacenter. */
-  onClient(ask: ApiHandler): Promise<ClientAccess>
+  onClient(ask: ApiHandler, nodeId: string): Promise<ClientAccess>
 }
 
 export async function openAccess(agent: AgentBasics): Promise<AgentAccess> {
@@ -21,9 +21,9 @@ export async function openAccess(agent: AgentBasics): Promise<AgentAccess> {
   const tokens = await OwnTokens.open(config, log)
   return {
     tokens,
-    async onClient(ask) {
+    async onClient(ask, nodeId) {
       const { openOnClient } = await import('./on-client.ts')
-      return openOnClient(ask, { config, tokens, clock: tools.clock, log })
+      return openOnClient(ask, nodeId, { config, tokens, clock: tools.clock, log })
     },
     handlers: aclAgentHandlers(tokens),
     // A new token may permit registrations that the old token did not.

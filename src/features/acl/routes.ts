@@ -64,6 +64,14 @@ export const aclRoutes: readonly FeatureRoute<AclApi, AclContext>[] = sharing(fa
     retry: 'after-loss',
     exposes: ['/v1/acl/token/self'],
   }),
+  put('/v1/internal/acl/denials', (api) => api.takeDenialReport, {
+    ...question,
+    permission: 'none',
+    retry: 'after-loss',
+    exposes: ['/v1/acl/token/self'],
+    needsNoState: true,
+    failsFast: true,
+  }),
   get('/v1/internal/acl/rights', (api) => api.readTokenRights, {
     exposes: ['/v1/acl/token/self', '/v1/acl/policy/'],
     permission: 'by-record',
@@ -83,6 +91,11 @@ export const aclRoutes: readonly FeatureRoute<AclApi, AclContext>[] = sharing(fa
     }),
     get('/v1/internal/acl/suggest/', (api) => api.suggestRules, { exposes: ['/v1/acl/token/*'] }),
     get('/v1/internal/acl/denials', (api) => api.listDenials, { exposes: ['/v1/acl/tokens'] }),
+    get('/v1/internal/acl/denials/local', (api) => api.readOwnDenials, {
+      exposes: ['/v1/acl/tokens'],
+      needsNoState: true,
+      failsFast: true,
+    }),
     get('/v1/acl/tokens', (api) => api.listTokens),
     get('/v1/acl/token/', (api) => api.readToken),
     get('/v1/acl/policies', (api) => api.listPolicies),

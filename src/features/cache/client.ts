@@ -15,12 +15,12 @@ import { cachedDirectory } from './client/directory.ts'
 import { Offer } from './client/offer.ts'
 import { OwnNode } from './client/own/own-node.ts'
 import { Pins } from './client/pins.ts'
-import { CachedReads } from './client/reads.ts'
+import { CachedReads, type ReadParts } from './client/reads.ts'
 import { Saver } from './client/saver.ts'
 import { cacheConditions, cacheStats, measureCache } from './client/status.ts'
 import { cacheSettings } from './settings.ts'
 
-interface CachePorts {
+interface CachePorts extends Pick<ReadParts, 'onEmpty'> {
   readonly classify: RouteTable['classify']
   /** Sends a request of the cache itself to any server of the datacenter. */
   readonly ask: ApiHandler
@@ -46,7 +46,7 @@ export async function openCache(agent: AgentBasics, ports: CachePorts): Promise<
   const current = { config: agent.config }
   const { config, conditions } = agent
   const { clock, random, metrics } = agent.tools
-  const { ask, tokens, classify, inside } = ports
+  const { ask, tokens, classify, inside, onEmpty } = ports
   const { datacenter, nodeName, dataDir } = config
   const acl = settingsOf(config, aclSettings)
   const log = agent.tools.log.child({ area: 'cache' })
@@ -78,18 +78,7 @@ export async function openCache(agent: AgentBasics, ports: CachePorts): Promise<
     dnsSecret: secret,
     inDefault: inside?.root.ownNode,
   })
-  const readParts = {
-    cache,
-    offer,
-    ownNode,
-    datacenter,
-    defaults: config.queries,
-    bytesMax,
-    clock,
-    random,
-    log,
-    metrics,
-  }
+  const readParts = { ...agent.tools, cache, offer, ownNode, datacenter, bytesMax, log, onEmpty }
   const status = { cache, clock, bytesMax }
   measureCache(status, metrics)
   conditions.add(() => [...cacheConditions(status), ...(saver?.conditions() ?? [])])
@@ -100,7 +89,7 @@ export async function openCache(agent: AgentBasics, ports: CachePorts): Promise<
       pins.update()
     },
     start: ({ local }) => ownNode.start(local),
-    layer: (forward) => new CachedReads({ ...readParts, forward }).handle,
+    layer: (forward) => new CachedReads({ ...readParts, defaults: config.queries, forward }).handle,
     directory: (remote, viewer) =>
       cachedDirectory({ cache, clock, remote, viewer, secret, ownNode, settings: () => current.config.dns }),
     reconfigure(next) {

@@ -12,6 +12,7 @@ import { defaultNamespace } from '../../base/rules/namespace.ts'
 import { warningsHeaders } from '../../base/warnings-header.ts'
 import type { PoolMember } from '../../gossip/index.ts'
 import type { Namespaces } from '../../ports/namespaces.ts'
+import { refusalOf } from '../../ports/denials.ts'
 import type { ApiReply } from '../../ports/request.ts'
 import { observerHeader } from '../../ports/route.ts'
 import type { Receipt } from '../../ports/stamp.ts'
@@ -161,7 +162,7 @@ function refuseIfRestrictedIn(namespace: string, rights: Rights): void {
   if (!authorizer || token === undefined) return
   for (const resource of ['key', 'service', 'session'] as const)
     if (!authorizer.allowsAllBelow(resource, 'write', ''))
-      throw failure('access.denied', { token, permission: `${resource}:write`, name: '', namespace })
+      throw refusalOf(token, { resource, access: 'write', name: '', isBelow: true, namespace })
 }
 
 /**

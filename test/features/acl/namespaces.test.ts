@@ -104,7 +104,7 @@ test.for(['allow', 'deny'] as const)('the down policy %s applies in each namespa
 
 test("trial mode suggests blocks for a client agent's requests, and names the namespace of a denial", async () => {
   const world = aclWorld({ usage: new Usage(() => {}) })
-  const [usage, clock] = [new Usage(() => {}), new ManualClock()]
+  const [usage, clock] = [new Usage((denial) => world.denials.note(denial)), new ManualClock()]
   const reporter = new UsageReporter({ usage, clock, log, ask: linkTo(world) })
   const stop = reporter.start()
   const { authorizer } = usage.observed(

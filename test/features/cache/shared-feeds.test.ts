@@ -186,15 +186,13 @@ test.each(['enforced', 'trial'])(
 )
 
 test('in trial mode, the denials of tokens with equal rules are recorded for each', async () => {
-  const usage = new Usage(() => {})
+  const denials = new Set<string>()
+  const usage = new Usage(({ accessorId, right }) => denials.add(`${accessorId} ${right?.name}`))
   const host = new TestHost({ access: inTrial(tokens({ one: readsApps, other: readsApps }).access, usage) })
   host.reached.register('web', 'app-1')
   for (const secret of ['one', 'other']) await host.get('/v1/health/service/web?stale', secret)
   host.reached.register('web', 'db-1')
   await host.pass()
-  expect(usage.denials().map(({ accessorId, name }) => `${accessorId} ${name}`)).toEqual([
-    'one db-1',
-    'other db-1',
-  ])
+  expect([...denials]).toEqual(['one db-1', 'other db-1'])
   host.cache.stop()
 })

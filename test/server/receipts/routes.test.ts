@@ -19,6 +19,7 @@ test('only the status reports of agents can run twice after a lost connection', 
       .map(nameOf)
       .toSorted(),
   ).toEqual([
+    'PUT /v1/internal/acl/denials',
     'PUT /v1/internal/acl/usage',
     'PUT /v1/internal/cluster-services/presence',
     'PUT /v1/internal/cluster-services/results',

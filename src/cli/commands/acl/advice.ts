@@ -1,8 +1,5 @@
 /** Commands that only Proconsul has: they show which rule decides, and what a token really needs. */
-import { anonymousAccessorId } from '../../../base/failure.ts'
-import { defaultNamespace } from '../../../base/rules/namespace.ts'
 import { clusterFlags } from '../../agent-api.ts'
-import { columns } from '../../columns.ts'
 import { agentCommand } from '../../command.ts'
 import { CliError } from '../../cli-error.ts'
 import { expectNoArguments, recordCommand } from './record-command.ts'
@@ -64,44 +61,6 @@ export const explain = recordCommand({
   },
 })
 
-interface Denial {
-  readonly AccessorID: string
-  readonly Resource: string
-  readonly Access: string
-  readonly Segment: string
-  readonly Namespace?: string
-  readonly Count: number
-}
-
-export const denials = recordCommand({
-  purpose: 'Prints requests that trial mode allowed although their token lacks the permission.',
-  usage: '[flags]',
-  examples: [['For programs', '-format=json']],
-  flags: {},
-  errorPrefix: 'Error listing denials',
-  find: ({ api }) => api.get<readonly Denial[]>('/v1/internal/acl/denials'),
-  text(found) {
-    if (found.length === 0) return 'Nothing would have been denied since the servers started.'
-    const hasNamespaces = found.some(({ Namespace }) => Namespace)
-    const rows = found.map(
-      ({ AccessorID, Resource, Access, Segment, Namespace = defaultNamespace, Count }) => {
-        const token = AccessorID === anonymousAccessorId ? 'anonymous' : AccessorID
-        return [
-          token,
-          `${Resource}:${Access}`,
-          JSON.stringify(Segment),
-          Count,
-          ...(hasNamespaces ? [Namespace] : []),
-        ]
-      },
-    )
-    return columns([
-      ['Token', 'Permission', 'Name', 'Count', ...(hasNamespaces ? ['Namespace'] : [])],
-      ...rows,
-    ]).trimEnd()
-  },
-})
-
 export const suggest = agentCommand({
   purpose: 'Prints the smallest policy that allows everything a token was recently used for.',
   usage: '-accessor-id=ID',
@@ -114,8 +73,14 @@ export const suggest = agentCommand({
   async run({ flags, args, api, cli }) {
     expectNoArguments({ args })
     const id = await accessorId(api, flags)
-    const { Rules } = await api.get<{ readonly Rules: string }>(`/v1/internal/acl/suggest/${id}`)
-    if (Rules === '')
+    const { Rules, Incomplete } = await api.get<{ Rules: string; Incomplete?: boolean }>(
+      `/v1/internal/acl/suggest/${id}`,
+    )
+    if (Incomplete)
+      cli.printError(
+        'Warning: names that you may not read are left out; use a token with acl:write to see all.',
+      )
+    if (Rules === '' && !Incomplete)
       cli.printError(
         'The token was not used since the servers started in trial mode: there is nothing to suggest.',
       )

@@ -15,12 +15,14 @@ interface RecordCommand<F extends FlagTable, Found> extends Omit<AgentCommand<F>
   /** Reads or writes the record, or the list of them. */
   find(call: Call<F>): Promise<Found>
   text(found: Found, withMeta: boolean): string
+  /** The part for `-format=json`, if that is not all. */
+  json?(found: Found, cli: Call<F>['cli']): unknown
   /** The command takes arguments, and checks them itself. */
   readonly hasArguments?: true
 }
 
 export function recordCommand<F extends FlagTable, Found>(definition: RecordCommand<F, Found>): Command {
-  const { find, text, hasArguments, ...rest } = definition
+  const { find, text, json = (found) => found, hasArguments, ...rest } = definition
   return agentCommand({
     ...rest,
     flags: { ...definition.flags, ...outputFlags },
@@ -32,7 +34,7 @@ export function recordCommand<F extends FlagTable, Found>(definition: RecordComm
       }
       if (!hasArguments) expectNoArguments(call)
       const found = await find(call as unknown as Call<F>)
-      const output = format === 'json' ? exactText(found, 4) : text(found, meta)
+      const output = format === 'json' ? exactText(json(found, call.cli), 4) : text(found, meta)
       if (output !== '') call.cli.print(`${output}\n`)
     },
   })

@@ -17,13 +17,17 @@ export const aclCommands: Readonly<Record<string, Entry>> = {
     purpose: 'Set a token that the agent itself uses',
     load: async () => (await import('./agent-token.ts')).setAgentToken,
   },
+  'acl grant': {
+    purpose: 'Give an application its rights and a token',
+    load: async () => (await import('./grant.ts')).grant,
+  },
   'acl explain': {
     purpose: 'Print which rule allows or denies an access',
     load: async () => (await import('./advice.ts')).explain,
   },
   'acl denials': {
-    purpose: 'Print what trial mode would have denied',
-    load: async () => (await import('./advice.ts')).denials,
+    purpose: 'Print what was denied, and how to allow it',
+    load: async () => (await import('./denials.ts')).denials,
   },
   'acl suggest': {
     purpose: 'Print the smallest policy that a token needs',

@@ -17,12 +17,16 @@ import { doneReply, errorReply, jsonReply } from '../../../api/replies.ts'
 import type { RegistryContext } from '../../../api/reading/registry-context.ts'
 import type { Run } from '../../../api/routing/route.ts'
 import type { Stamping } from '../../../ports/stamp.ts'
+import type { Denials } from '../denials/recorder.ts'
 import { hasCopies } from '../../../access/token-policies.ts'
 
 export interface AclContext extends RegistryContext {
   readonly acl: AclSettings
+  readonly denials: Denials
   /** The deletions that this server has proposed, but not yet applied. */
   readonly deletions: Set<RecordKey>
+  /** The same for updates. */
+  readonly updates: Set<RecordKey>
 }
 
 interface RecordKey {
@@ -94,6 +98,8 @@ interface Saved<K extends AccessKind> {
   readonly data: AccessData[K]
   /** The record that this write updates. */
   readonly existing?: AccessRecord<K> | undefined
+  /** The update is refused unless the record still has this `ModifyIndex`. */
+  readonly cas?: number | undefined
   /** The auth method whose deletion also deletes this record. */
   readonly method?: AuthMethodRecord | undefined
 }
@@ -102,14 +108,20 @@ interface Saved<K extends AccessKind> {
 export async function save<K extends AccessKind>(
   context: AclContext,
   { guard }: Stamping,
-  { kind, id, data, existing, method }: Saved<K>,
+  { kind, id, data, existing, cas, method }: Saved<K>,
   toJson: (record: AccessRecord<K>) => object,
 ): Promise<ApiReply> {
   // A new leader may not have applied its predecessor's deletions. Nothing may wait between the checks and the write.
   if (existing || method) await context.registry.readBarrier('default')
   if (method) refuseDeleted(context, { kind: 'authMethods', id: method.name }, method)
   if (existing) refuseDeleted(context, { kind, id }, existing)
-  const appliedIndex = await change(context, { guard, recordId: id }, { set: { [kind]: [data] }, remove: {} })
+  const update = { kind, id: foldCase(id) }
+  if (cas !== undefined) refuseChanged(context, update, cas)
+  if (existing) context.updates.add(update)
+  const command = { set: { [kind]: [data] }, remove: {} }
+  const appliedIndex = await change(context, { guard, recordId: id }, command).finally(() =>
+    context.updates.delete(update),
+  )
   const record = context.registry.state.access.one(kind, id).run().value
   if (!record) throw refusal('the record was deleted right after it was written')
   return { ...jsonReply(toJson(record)), appliedIndex }
@@ -119,6 +131,13 @@ function refuseDeleted({ registry, deletions }: AclContext, { kind, id }: Record
   const isInFlight = [...deletions].some((each) => each.kind === kind && each.id === foldCase(id))
   if (isInFlight || registry.state.access.one(kind, id).run().value?.createIndex !== seen.createIndex)
     throw refusal(`${kind === 'authMethods' ? 'the auth method ' : ''}${id} was deleted during this request`)
+}
+
+/** Two updates that have read the same record arrive before either is applied, so the state alone cannot tell. */
+function refuseChanged({ registry, updates }: AclContext, { kind, id }: RecordKey, cas: number): void {
+  const isInFlight = [...updates].some((each) => each.kind === kind && each.id === id)
+  if (isInFlight || registry.state.access.one(kind, id).run().value?.modifyIndex !== cas)
+    throw failure('access.changed', { id, cas })
 }
 
 interface Named {

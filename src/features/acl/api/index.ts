@@ -2,6 +2,7 @@
 export * from './auth-methods.ts'
 export * from './binding-rules.ts'
 export * from './bootstrap.ts'
+export * from './denials.ts'
 export * from './login.ts'
 export * from './oidc.ts'
 export * from './policies.ts'

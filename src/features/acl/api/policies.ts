@@ -66,17 +66,25 @@ export const createPolicy = inPrimary((context, { request }) => {
   return savePolicy(context, request, body)
 })
 
-export const updatePolicy = inPrimary((context, { request, rest }) => {
+export const updatePolicy = inPrimary((context, { request, rest, query }) => {
+  const cas = query.first('cas')
+  if (cas !== undefined && !/^\d{1,15}$/.test(cas))
+    throw badRequest(`Invalid cas ${JSON.stringify(cas)}; use the ModifyIndex of the policy`)
   const body = readPolicyBody(request.body)
   if (body.id !== '' && body.id !== rest) {
     throw failure('api.bad-request', { reason: 'Policy ID in URL and payload do not match' })
   }
-  return savePolicy(context, request, { ...body, id: rest })
+  return savePolicy(context, request, { ...body, id: rest }, cas === undefined ? undefined : Number(cas))
 })
 
 type Body = ReturnType<typeof readPolicyBody>
 
-async function savePolicy(context: AclContext, request: Call['request'], body: Body): Promise<ApiReply> {
+async function savePolicy(
+  context: AclContext,
+  request: Call['request'],
+  body: Body,
+  cas?: number,
+): Promise<ApiReply> {
   const { registry } = context
   const { name, description, rules, datacenters } = body
   const existing = body.id === '' ? undefined : registry.state.access.one('policies', body.id).run().value
@@ -89,7 +97,7 @@ async function savePolicy(context: AclContext, request: Call['request'], body: B
   const hash = registry.hashOf(JSON.stringify([name, description, rules, datacenters]))
   const data = { id, name, description, rules, datacenters, hash }
   if (existing) refuseLockout(context, request, { kind: 'policies', id, data })
-  const reply = await save(context, request, { kind: 'policies', id, data, existing }, policyJson)
+  const reply = await save(context, request, { kind: 'policies', id, data, existing, cas }, policyJson)
   return withWarnings(reply, [...warnings, ...(await warningsForPolicy(context, data))])
 }
 

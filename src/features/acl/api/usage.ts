@@ -1,9 +1,11 @@
 /** Token usage recorded in trial mode, aggregated across all servers. */
+import { NameFilter } from '../../../access/name-filter.ts'
 import { suggestPolicy } from '../../../access/suggest.ts'
 import { findToken } from '../../../access/token-policies.ts'
 import { readUsageBody } from '../json/bodies.ts'
-import type { Denial, Use, UsageRecord } from '../../../ports/access.ts'
+import type { Use, UsageRecord } from '../../../ports/access.ts'
 import { apiRequest, type ApiReply } from '../../../ports/request.ts'
+import { firstAgentOf } from '../../../ports/route.ts'
 import { anonymousAccessorId, failure } from '../../../base/failure.ts'
 import type { Call } from '../../../api/call.ts'
 import { emptyReply, jsonReply } from '../../../api/replies.ts'
@@ -11,15 +13,27 @@ import { tokenOf } from '../../../api/rights.ts'
 import { permissionOf } from './questions.ts'
 import type { AclContext } from './context.ts'
 
-/** The token usage that one server has recorded. */
+/** What one server has recorded about a token, as far as the viewer may see it. */
 interface Seen {
   readonly uses: readonly Use[]
-  readonly denials: readonly Denial[]
+  readonly hasHidden?: boolean
 }
 
-export function readOwnUsage(context: AclContext, { rest }: Call): ApiReply {
-  const usage = usageOf(context)
-  return jsonReply({ uses: usage.usesOf(rest), denials: usage.denials() } satisfies Seen)
+export function readOwnUsage(context: AclContext, { rest, rights }: Call): ApiReply {
+  const names = new NameFilter(rights.authorizer)
+  // Servers of 0.11.0 take their list of denials from here.
+  const denials = context.denials.table
+    .rows()
+    .flatMap(({ accessorId, result, right, count }) =>
+      result === 'trial' && right && names.shows(right) ? [{ accessorId, ...right, count }] : [],
+    )
+  return jsonReply({ ...shown([{ uses: usageOf(context).usesOf(rest) }], names), denials })
+}
+
+function shown(seen: readonly Seen[], names: NameFilter): Seen {
+  const all = seen.flatMap(({ uses }) => uses)
+  const uses = all.filter((use) => names.shows(use))
+  return { uses, hasHidden: uses.length < all.length || seen.some(({ hasHidden }) => hasHidden) }
 }
 
 /** Client agents report here what they recorded about the caller's token. */
@@ -30,40 +44,23 @@ export function noteUsage(context: AclContext, { request }: Call): ApiReply {
     nowMs: registry.nowMs(),
   })
   const { Uses, Denials } = readUsageBody(request.body)
-  usageOf(context).add({
-    accessorId: token?.accessorId ?? anonymousAccessorId,
-    uses: Uses.map((use) => ({ ...permissionOf(use), isBelow: use.IsBelow })),
-    denials: Denials.map((denial) => ({ ...permissionOf(denial), count: denial.Count })),
-  })
+  const [usage, accessorId] = [usageOf(context), token?.accessorId ?? anonymousAccessorId]
+  for (const use of Uses) usage.note(accessorId, { ...permissionOf(use), isBelow: use.IsBelow })
+  for (const denial of Denials) {
+    const row = { accessorId, right: permissionOf(denial), count: denial.Count, ageMs: 0 }
+    context.denials.add({ ...row, result: 'trial' }, { host: firstAgentOf(request) })
+  }
   return emptyReply
 }
 
 /** The smallest policy that allows everything the token did. */
 export async function suggestRules(context: AclContext, call: Call): Promise<ApiReply> {
-  const seen = await seenEverywhere(context, call)
-  return jsonReply({ Rules: suggestPolicy(seen.flatMap(({ uses }) => uses)) })
-}
-
-export async function listDenials(context: AclContext, call: Call): Promise<ApiReply> {
-  const seen = await seenEverywhere(context, call)
-  const same = Map.groupBy(
-    seen.flatMap(({ denials }) => denials),
-    ({ accessorId, resource, access, name, namespace }) =>
-      JSON.stringify([accessorId, resource, access, name, namespace]),
+  // Servers of 0.11.0 hide nothing themselves.
+  const { uses, hasHidden } = shown(
+    await seenEverywhere(context, call),
+    new NameFilter(call.rights.authorizer),
   )
-  const rows = [...same.values()].map((denials) => {
-    const { accessorId, resource, access, name, namespace } = denials[0] as Denial
-    const count = denials.reduce((sum, denial) => sum + denial.count, 0)
-    return {
-      AccessorID: accessorId,
-      Resource: resource,
-      Access: access,
-      Segment: name,
-      Namespace: namespace,
-      Count: count,
-    }
-  })
-  return jsonReply(rows.toSorted((a, b) => b.Count - a.Count))
+  return jsonReply({ Rules: suggestPolicy(uses), Incomplete: hasHidden || undefined })
 }
 
 /** Leaves out servers that do not respond or are not in trial mode. */
@@ -72,7 +69,7 @@ async function seenEverywhere(context: AclContext, { rest, request }: Call): Pro
   const asked = apiRequest('GET', `/v1/internal/acl/usage/${encodeURIComponent(rest)}`)
   const replies = await context.registry.fromOtherServers({ ...asked, headers: request.headers })
   return [
-    { uses: usage.usesOf(rest), denials: usage.denials() },
+    { uses: usage.usesOf(rest) },
     ...replies.filter(({ status }) => status === 200).map(({ body }) => JSON.parse(body.toString()) as Seen),
   ]
 }

@@ -88,7 +88,20 @@ const permission = each(text, 'Resource', 'Access', 'Segment', 'Namespace')
 const authorizationFields = list(object({ ...permission, Partition: onlyDefault }))
 const usageFields = object({
   Uses: list(object({ ...permission, IsBelow: flag })),
+  /** Only from client agents of 0.11.0. */
   Denials: list(object({ ...permission, Count: count })),
+})
+
+const denialReportFields = object({
+  rows: list(
+    object({
+      ...each(text, 'accessorId', 'result'),
+      right: optional(object({ ...each(text, 'resource', 'access', 'name', 'namespace'), isBelow: flag })),
+      ...each(count, 'count', 'ageMs'),
+      ...each(flag, 'lacksNodes', 'isAltered'),
+    }),
+  ),
+  dropped: count,
 })
 
 const explanationFields = object({ ...permission, AccessorID: text })
@@ -120,5 +133,6 @@ export const readCallbackBody = shortBodyReader(callbackFields)
 export const readAuthorizations = shortBodyReader(authorizationFields)
 export const readExplanationBody = shortBodyReader(explanationFields)
 export const readUsageBody = bodyReader(usageFields, 'Failed to decode request body')
+export const readDenialReport = bodyReader(denialReportFields, 'Failed to decode request body')
 export const readVariablesBody = bodyReader(object({ Name: text }), 'Failed to decode request body')
 export const readBootstrapBody = shortBodyReader(object({ BootstrapSecret: text }), 'Request decoding failed')

@@ -2,9 +2,11 @@
 import { Usage } from '../../../access/usage.ts'
 import type { AccessControl } from '../../../api/rights.ts'
 import type { Clock } from '../../../base/clock.ts'
+import { unknownAccessorId } from '../../../base/failure.ts'
 import type { Logger } from '../../../base/logger.ts'
 import { denied, type Caller, type Callers } from '../../../ports/access.ts'
 import type { AgentTokens } from '../../../ports/agent-tokens.ts'
+import type { DenialRecorder } from '../../../ports/denials.ts'
 import type { ConfigWithAcl } from '../settings.ts'
 import { withRecoveryToken } from './recovery.ts'
 import { isUnknownToken } from './remote-token-resolver.ts'
@@ -21,8 +23,9 @@ export interface AgentCallersParts {
 export function accessControl(
   { acl, nodeName }: AgentCallersParts['config'],
   callers: Callers,
+  denials: DenialRecorder,
 ): AccessControl {
-  return { callers, nodeName, isListingRestricted: acl.enableKeyListPolicy }
+  return { callers, denials, nodeName, isListingRestricted: acl.enableKeyListPolicy }
 }
 
 /** Adds trial mode and the recovery token. */
@@ -33,7 +36,7 @@ export function forAgent(callers: Callers, { config, usage, tokens, log }: Agent
 }
 
 /** For trial mode, because applications may still send old tokens that were never checked before. */
-const unknownToken: Caller = { accessorId: 'unknown', authorizer: denied }
+const unknownToken: Caller = { accessorId: unknownAccessorId, authorizer: denied }
 
 function inTrial(callers: Callers, usage: Usage): Callers {
   const findOrUnknown = async (found: Promise<Caller>): Promise<Caller> => {
@@ -53,14 +56,21 @@ function inTrial(callers: Callers, usage: Usage): Callers {
 }
 
 /** Undefined unless trial mode is on. */
-export function observeTokens({ acl }: Pick<ConfigWithAcl, 'acl'>, log: Logger): Usage | undefined {
+export function observeTokens(
+  { acl }: Pick<ConfigWithAcl, 'acl'>,
+  log: Logger,
+  denials: DenialRecorder,
+): Usage | undefined {
   if (!acl.enabled || !acl.trial) return undefined
-  return new Usage(({ accessorId, resource, access, name, namespace }) =>
+  return new Usage((denial, { origin, isFirst }) => {
+    denials.note(denial, origin)
+    if (!isFirst || !denial.right) return
+    const { resource, access, name, namespace } = denial.right
     log.warn('this request would be denied without trial mode', {
-      token: accessorId,
+      token: denial.accessorId,
       permission: `${resource}:${access}`,
       name,
       ...(namespace && { namespace }),
-    }),
-  )
+    })
+  })
 }

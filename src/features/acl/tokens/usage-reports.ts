@@ -67,16 +67,15 @@ export class UsageReporter {
         token: accessorId,
         error,
       })
-      usage.add(seen)
+      for (const use of seen.uses) usage.note(accessorId, use)
       this.#secrets.set(accessorId, secret)
     }
   }
 
-  async #send({ uses, denials }: TokenUsage, secret: string): Promise<string | undefined> {
+  async #send({ uses }: TokenUsage, secret: string): Promise<string | undefined> {
     try {
       const request = apiRequest('PUT', '/v1/internal/acl/usage', {
         Uses: uses.map(({ isBelow = false, ...permission }) => ({ ...bodyOf(permission), IsBelow: isBelow })),
-        Denials: denials.map(({ count, ...permission }) => ({ ...bodyOf(permission), Count: count })),
       })
       const { status, body } = await this.#parts.ask({ ...request, headers: { 'x-consul-token': secret } })
       return status === 200 ? undefined : body.toString()

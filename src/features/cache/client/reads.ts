@@ -1,5 +1,6 @@
 /** The layer in front of the forwarder. It serves reads from the cache where callers accept cached data. */
 import { callOf, type Call } from '../../../api/call.ts'
+import { isEmptyLookup } from '../../../api/denials.ts'
 import { elsewhere } from '../../../api/remote-datacenter.ts'
 import { refuseEnterprise } from '../../../api/enterprise.ts'
 import { Answers } from '../../../api/reading/answers.ts'
@@ -35,6 +36,8 @@ import { withWait } from '../../../ports/blocking-query.ts'
 
 export interface ReadParts extends ForwardParts, Tools {
   readonly offer: Pick<Offer, 'noteLimit'>
+  /** No server sees such a read, so this agent must find out whether its token lacks a right. */
+  readonly onEmpty?: ((call: Call) => void) | undefined
 }
 
 type Wait = Pick<ReadOptions, 'index' | 'waitMs'>
@@ -246,6 +249,7 @@ export class CachedReads {
       contact,
       shown,
     })
+    if (contact.knownLeader && isEmptyLookup(call.request, reply)) this.#parts.onEmpty?.(call)
     // The handler has made this object for this reply.
     const headers = Object.assign(reply.headers as Record<string, string>, options.headers)
     if (marks.isPartial) Object.assign(headers, new Rights(undefined, call.request).omissionHeader)

@@ -23,6 +23,7 @@ export const meshCatalogRoutes: readonly FeatureRoute<typeof handlers, RegistryC
     get('/v1/catalog/connect/', (api) => api.readConnectCatalog, {
       ...ofService,
       permission: 'by-record',
+      looksUp: 'service',
       listsInstances: { of: 'mesh', hasChecks: false },
     }),
     get('/v1/catalog/gateway-services/', (api) => api.readGatewayServices, { permission: serviceRead }),

@@ -99,6 +99,7 @@ export async function startXds(
     ],
     encoder: new SharedEncoder(),
     callers,
+    denials: ports.denials,
     defaultToken,
     tools,
     wallNowMs: Date.now,

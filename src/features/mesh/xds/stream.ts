@@ -1,10 +1,11 @@
 /** One ADS stream: connects a client to its source of resources, for as long as its token allows that. */
 import { hash } from 'node:crypto'
 import { Cancellation } from '../../../base/cancellation.ts'
-import { anonymousAccessorId, failure, isFailure } from '../../../base/failure.ts'
+import { anonymousAccessorId, isFailure } from '../../../base/failure.ts'
 import type { Logger } from '../../../base/logger.ts'
 import { ownText } from '../../../base/own-text.ts'
 import type { Caller, Callers, Permission } from '../../../ports/access.ts'
+import { refusalOf, unknownTokenDenial, type DenialRecorder } from '../../../ports/denials.ts'
 import type { Tools } from '../../../ports/tools.ts'
 import { decodeRequest, type ClientNode } from './messages.ts'
 import {
@@ -32,6 +33,7 @@ export interface StreamParts {
   readonly encoder: SharedEncoder
   /** Undefined if ACLs are disabled. */
   readonly callers: Callers | undefined
+  readonly denials?: DenialRecorder | undefined
   readonly defaultToken: () => string
   readonly tools: Pick<Tools, 'clock' | 'log' | 'metrics'>
   readonly wallNowMs: () => number
@@ -291,7 +293,7 @@ export class Stream {
 
   /** False if no server can resolve the token. Throws if the token is unknown or lacks the permission. */
   async #isAllowed(configuration: Configuration | undefined): Promise<boolean> {
-    const { callers, defaultToken } = this.#parts
+    const { callers, denials, defaultToken } = this.#parts
     if (!callers) return true
     const ownToken = this.#feed?.token ?? this.#transport.token
     let caller
@@ -299,10 +301,11 @@ export class Stream {
       caller = await callers.of(ownToken ?? defaultToken())
     } catch (error) {
       if (!isFailure(error, 'access.unknown-token')) return false
+      denials?.note(unknownTokenDenial)
       throw new StreamError('UNAUTHENTICATED', `unauthenticated: ${(error as Error).message}`)
     }
     if (caller.isUnresolved) return false
-    if (configuration?.permission) requirePermission(caller, configuration.permission)
+    if (configuration?.permission) requirePermission(caller, configuration.permission, denials)
     // Anyone can use the anonymous or default token, so such a stream must first prove that it is a proxy.
     const isOwn = Boolean(ownToken) && caller.accessorId !== anonymousAccessorId
     if (isOwn || configuration?.permission || configuration?.isAuthorized) this.#assign(caller.accessorId)
@@ -365,8 +368,13 @@ function endingOf(error: StreamError | undefined): Ending {
   }
 }
 
-function requirePermission({ authorizer, accessorId }: Caller, { resource, access, name }: Permission): void {
-  if (authorizer.allows(resource, access, name)) return
-  const denial = failure('access.denied', { token: accessorId, permission: `${resource}:${access}`, name })
-  throw new StreamError('PERMISSION_DENIED', denial.message)
+function requirePermission(
+  { authorizer, accessorId }: Caller,
+  right: Permission,
+  denials?: DenialRecorder,
+): void {
+  if (authorizer.allows(right.resource, right.access, right.name)) return
+  const { denial, message } = refusalOf(accessorId, right)
+  denials?.note(denial)
+  throw new StreamError('PERMISSION_DENIED', message)
 }

@@ -31,7 +31,7 @@ function callers(trial: boolean): Callers {
   const acl = { enabled: true, trial, defaultPolicy: 'deny' } as AclConfig
   const config = { acl, datacenter: 'dc1', primaryDatacenter: 'dc1', nodeName: 'n1' }
   const tokens: Partial<AgentTokens> = { isRecovery: (secret) => secret === 'emergency' }
-  const usage = observeTokens(config, log)
+  const usage = observeTokens(config, log, { note: () => {} })
   return serverCallers(registry, {
     config,
     tokens: tokens as AgentTokens,
@@ -83,7 +83,7 @@ function callersOf(secondary: LocalRegistry, trial: boolean): Callers {
   return serverCallers(secondary, {
     config,
     tokens: tokens as AgentTokens,
-    usage: observeTokens(config, log),
+    usage: observeTokens(config, log, { note: () => {} }),
     clock: new ManualClock(),
     log,
   })

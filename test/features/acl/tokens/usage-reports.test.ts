@@ -31,7 +31,7 @@ test('servers learn what a client agent records in trial mode, also after an out
   for (const name of ['web-1', 'web-1']) observed.allows('agent', 'read', name)
   clock.advance(10_000)
   await eventually('the attempt is over', () => clock.pending === 1)
-  expect(onServer.denials()).toEqual([])
+  expect(onServer.usesOf('token-1')).toEqual([])
   isServerThere = true
   await eventually('the server knows', () => {
     clock.advance(10_000)
@@ -40,10 +40,7 @@ test('servers learn what a client agent records in trial mode, also after an out
   expect(onServer.usesOf('token-1')).toEqual([
     { resource: 'agent', access: 'read', name: 'web-1', isBelow: false },
   ])
-  expect(onServer.denials()).toEqual([
-    { accessorId: 'token-1', resource: 'agent', access: 'read', name: 'web-1', count: 2 },
-  ])
-  expect(onClient.denials()).toEqual([])
+  expect(onClient.take()).toEqual([])
   end()
   expect(clock.pending).toBe(0)
 })

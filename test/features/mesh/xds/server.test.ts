@@ -47,7 +47,7 @@ async function world() {
     ['web', callerFor('web')],
     ['db', callerFor('db')],
   ])
-  const errors: string[] = []
+  const [errors, denied]: [string[], string[]] = [[], []]
   const log: Logger = { ...silentLogger, error: (text) => void errors.push(text), child: () => log }
   const counts = { sources: 0, begun: 0, checks: 0 }
   const source: ResourceSource = ({ cancellation }) => {
@@ -82,6 +82,7 @@ async function world() {
     sources: [source],
     encoder: new SharedEncoder(),
     callers: { of },
+    denials: { note: ({ accessorId, right }) => denied.push(`${accessorId} ${right?.name}`) },
     defaultToken: () => 'db',
     tools,
     wallNowMs: () => clock.nowMs(),
@@ -112,7 +113,7 @@ async function world() {
     await eventually('the stream has begun', () => counts.begun > before || token === 'unknown')
     return stream
   }
-  return { server, roster, client, clock, tokens, errors, counts, publish, connect }
+  return { denied, server, roster, client, clock, tokens, errors, counts, publish, connect }
 }
 
 interface Reply {
@@ -167,12 +168,13 @@ test.each([
   ['unknown', status.UNAUTHENTICATED, 'ACL not found'],
   ['db', status.PERMISSION_DENIED, 'service:write'],
   [undefined, status.PERMISSION_DENIED, 'service:write'],
-])('the token %s gets no resource', async (token, code, text) => {
-  const { connect, publish, counts } = await world()
+])('the token %s gets no resource, and its denial is recorded', async (token, code, text) => {
+  const { connect, publish, counts, denied } = await world()
   const envoy = await connect(token)
   publish(cluster('a'))
   expect(await envoy.ended).toMatchObject({ code, details: expect.stringContaining(text) })
   expect([envoy.replies, counts.sources]).toEqual([[], 0])
+  expect(denied).toEqual([token === 'unknown' ? 'unknown undefined' : 'db web'])
 })
 
 test('a stream without a token of its own has a deadline to be authorized', async () => {

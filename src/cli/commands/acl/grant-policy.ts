@@ -1,0 +1,142 @@
+/** Writes the policy of `acl grant`, and checks what its tokens may do afterwards. */
+import { withRights, type Right } from '../../../access/added-rules.ts'
+import { isBuiltIn } from '../../../access/built-in.ts'
+import { explain } from '../../../access/explain.ts'
+import { labelText, rankedBlocks, type NamedPolicy } from '../../../access/policy.ts'
+import { readPolicy } from '../../../access/read-policy.ts'
+import { ruleText } from '../../../access/rule.ts'
+import { defaultNamespace } from '../../../base/rules/namespace.ts'
+import { exactText } from '../../../base/syntax/exact-json.ts'
+import { printable } from '../../../base/syntax/printable.ts'
+import type { AgentApi, Query } from '../../agent-api.ts'
+import { CliError } from '../../cli-error.ts'
+import type { CliEnvironment } from '../../environment.ts'
+import { printWarnings } from '../../warnings.ts'
+import type { Policy, Token } from './records.ts'
+
+export interface Grant {
+  readonly api: AgentApi
+  readonly cli: CliEnvironment
+  /** Selects the primary datacenter. A replica of the policy may be old, and has indexes of its own. */
+  readonly inPrimary: Query
+  readonly policyName: string
+  readonly mark: string
+  readonly namespace: string | undefined
+  /** Only for a new policy, so that a rule that someone has removed stays away. */
+  readonly basic: readonly Right[]
+  readonly wanted: readonly Right[]
+  /** The other policies of the token, for a grant to one token. */
+  readonly others: readonly NamedPolicy[]
+}
+
+export interface Plan {
+  readonly before: Policy | undefined
+  readonly rules: string
+}
+
+export async function planOf(grant: Grant): Promise<Plan> {
+  const { api, inPrimary, policyName, mark, namespace = defaultNamespace, others } = grant
+  const found = await api.send('GET', `/v1/acl/policy/name/${policyName}`, { query: inPrimary, accept: 404 })
+  const before = found.status === 200 ? api.read<Policy>(found.body) : undefined
+  if (before && !before.Description.startsWith(mark))
+    throw new CliError(
+      `The policy ${before.Name} exists, but its description does not begin with "${mark}"; rename it, or edit it with 'proconsul acl policy update'`,
+    )
+  const text = before?.Rules ?? ''
+  const policies = [...others, ...(before ? [parsed(before)] : [])]
+  const rules = withRights(text, [...(before ? [] : grant.basic), ...grant.wanted], policies, namespace)
+  if (rules === text) return { before, rules }
+  if (text.trimStart().startsWith('{'))
+    throw new CliError(
+      `The rules of the policy ${policyName} are JSON; rewrite them as HCL, or add the right by hand`,
+    )
+  const [closest] = rankedBlocks(policies, namespace)[0] ?? []
+  if (closest?.isPrefix && rankedBlocks([readPolicy(rules, 'state')], namespace)[0]?.[0]?.isPrefix === false)
+    throw new CliError(
+      `A block for ${namespace} would take away the rights of the block ${labelText(closest)} there; add the right to that block instead`,
+    )
+  return { before, rules }
+}
+
+/** In each round at least one of the parallel runs succeeds. */
+const attemptsMax = 50
+
+/** `policy` is undefined if a token needs no further rule, and so no policy. */
+export async function savePolicy(grant: Grant): Promise<Plan & { readonly policy: Policy | undefined }> {
+  const { api, cli, inPrimary, policyName, mark } = grant
+  for (let attempt = 1; ; attempt++) {
+    const { before, rules } = await planOf(grant)
+    if (rules === (before?.Rules ?? '')) return { before, rules, policy: before }
+    const { Name = policyName, Description = `${mark} it keeps your edits`, Datacenters } = before ?? {}
+    try {
+      const response = await api.send('PUT', before ? `/v1/acl/policy/${before.ID}` : '/v1/acl/policy', {
+        query: { ...inPrimary, cas: before?.ModifyIndex },
+        body: exactText({ Name, Description, Datacenters, Rules: rules }),
+      })
+      printWarnings(cli, response)
+      return { before, rules, policy: api.read<Policy>(response.body) }
+    } catch (error) {
+      if (attempt === attemptsMax || !(error instanceof CliError)) throw error
+      // Consul's status for a name that is taken is 500, like that of other mistakes. Only the policy tells.
+      const isOvertaken = before ? error.errorCode === 'access.changed' : (await planOf(grant)).before
+      if (!isOvertaken) throw error
+    }
+  }
+}
+
+export type PolicyText = Pick<Policy, 'ID' | 'Name' | 'Rules'>
+
+function parsed({ ID, Name, Rules }: PolicyText): NamedPolicy {
+  try {
+    return { name: Name, ...readPolicy(Rules, 'state'), isGlobal: isBuiltIn(ID) }
+  } catch (error) {
+    if (!(error instanceof SyntaxError)) throw error
+    throw new CliError(
+      printable(`The policy ${Name} cannot be read, so its tokens have no rights: ${error.message}`),
+    )
+  }
+}
+
+/** The token's policies besides this one. Those for only some datacenters prove nothing. */
+export async function otherPolicies(api: AgentApi, accessorId: string, name: string): Promise<NamedPolicy[]> {
+  const token = await api.get<{ ExpandedPolicies: Policy[] }>(`/v1/acl/token/${accessorId}`, {
+    expanded: true,
+  })
+  return token.ExpandedPolicies.filter((each) => each.Name !== name && !each.Datacenters?.length).map(parsed)
+}
+
+/** Logins create thousands of tokens, but few combinations of policies. */
+const tokensCheckedMax = 20
+
+/** One sentence for each right that a rule of this policy, or of another policy of its tokens, overrides. */
+export async function overridden(
+  grant: Grant,
+  policy: PolicyText,
+  rights: readonly Right[],
+): Promise<string[]> {
+  const { api, namespace } = grant
+  const tokens =
+    policy.ID === '' ? [] : await api.get<readonly Token[]>('/v1/acl/tokens', { policy: policy.ID })
+  const kinds = Map.groupBy(tokens, (each) =>
+    exactText([
+      each.Policies,
+      each.Roles,
+      each.ServiceIdentities,
+      each.NodeIdentities,
+      each.TemplatedPolicies,
+    ]),
+  )
+  const samples = [...kinds.values()].slice(0, tokensCheckedMax).map(([first]) => (first as Token).AccessorID)
+  const others = await Promise.all(samples.map((id) => otherPolicies(api, id, policy.Name)))
+  const problems = [grant.others, ...others].flatMap((policies) =>
+    rights.flatMap((right) => {
+      const asked = { ...right, access: right.level, isBelow: right.isPrefix, namespace }
+      const { allowed, decidedBy } = explain(asked, [parsed(policy), ...policies], 'deny')
+      if (allowed || !decidedBy) return []
+      return printable(
+        `${ruleText(right)} is overridden by this rule of the policy ${decidedBy.policy}: ${decidedBy.rule}`,
+      )
+    }),
+  )
+  return [...new Set(problems)]
+}
