@@ -217,9 +217,10 @@ test('the SDK is a package of its own, and needs gRPC only where it offers it', 
   expect(versionOf('sdk/package.json')).toBe(versionOf('package.json'))
 })
 
-test('the web UI imports only key plans and namespace names from src/, which need nothing of Node.js and load parsers lazily', () => {
+test('the web UI imports only key plans and rules for names from src/, which need nothing of Node.js and load parsers lazily', () => {
   const isShared = (file: string): boolean =>
-    file.startsWith('src/key-plan/') || file === 'src/base/rules/namespace.ts'
+    file.startsWith('src/key-plan/') ||
+    ['src/base/rules/namespace.ts', 'src/base/syntax/printable.ts'].includes(file)
   const fromUi = globSync('ui/**/*.{ts,tsx}', { cwd: root }).flatMap(importsOf)
   expect(fromUi.filter((target) => target.startsWith('src/') && !isShared(target))).toEqual([])
   const used = new Set(sources.filter(isShared))

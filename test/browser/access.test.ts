@@ -185,7 +185,12 @@ test('trial mode shows requests that would have been denied', async () => {
     await page.goto(`http://${trial.host}:8500/ui/access`)
     await page.getByLabel('Secret ID').fill(management)
     await button('Log in').click()
-    await page.locator('.rows').getByRole('link', { name: 'key:write' }).getByText('shop/prices').waitFor()
+    await page.getByRole('link', { name: 'key:write "shop/prices"' }).click()
+    await page
+      .getByRole('listitem')
+      .filter({ hasText: 'shop/prices' })
+      .getByText('allowed by trial mode')
+      .waitFor()
   } finally {
     await trial.kill()
   }

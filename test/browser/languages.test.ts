@@ -65,6 +65,7 @@ const views = {
   'kv/shop/prices': 'prices',
   'kv/shop/new': 'new',
   access: '访问控制',
+  'access/denials': '拒绝记录',
   'access/tokens': '令牌',
   'access/policies/new': '新建策略',
   'dc1/unknown': '页面不存在',

@@ -103,6 +103,7 @@ const views: Readonly<Record<string, Omit<Shot, 'file' | 'look'>>> = {
   },
   access: { path: 'access' },
   policy: { path: 'access/policies', steps: ['.rows a:has-text("global-management")'] },
+  denials: { path: 'access/denials' },
   tokens: { path: 'access/tokens' },
   token: { path: token, steps: ['.attached summary'] },
   'new-token': { path: 'access/tokens/new', steps: [grant, '[role=combobox]', 'type=team 43'] },

@@ -12,6 +12,7 @@ import { dateOf, list, say, sentence, verbatim, written } from '../parts/languag
 import { useTitle } from '../parts/navigation.ts'
 import { hasAccessControl } from '../parts/self.ts'
 import { logInWith, secret } from '../parts/session.ts'
+import { DenialsSummary } from './denials.tsx'
 import { IdentityList, identitiesOf, linkedNames } from './identities.tsx'
 import { isKindName, kinds, titleOf, type KindName } from './kinds.ts'
 import { Subtitle } from './list.tsx'
@@ -53,8 +54,8 @@ export function AccessHome(): ComponentChildren {
           Object.keys(kinds)
             .filter(isKindName)
             .map((kind) => <KindSummary key={kind} kind={kind} />)}
+        {mayAsk && <DenialsSummary />}
       </div>
-      {mayAsk && <TrialDenials />}
     </>
   )
 }
@@ -118,34 +119,5 @@ function KindSummary({ kind }: { kind: KindName }): ComponentChildren {
         </a>
       )}
     </section>
-  )
-}
-
-/** The agent rejects the request unless the servers are in trial mode. */
-function TrialDenials(): ComponentChildren {
-  const denials = useOptional(request('GET /v1/internal/acl/denials'), 5_000).value
-  if (!denials) return undefined
-  return (
-    <>
-      <h2>
-        {say('trialMode')} <small>{say('wouldBeDenied')}</small>
-      </h2>
-      {denials.length === 0 ? (
-        <p class="empty">{say('nothingDenied')}</p>
-      ) : (
-        <ul class="rows">
-          {denials.map(({ AccessorID, Resource, Access, Segment, Namespace, Count }) => (
-            <li key={`${AccessorID} ${Resource} ${Access} ${Segment} ${Namespace}`}>
-              <a class="row plain" href={accessLink('tokens', AccessorID)}>
-                <b>{verbatim(`${Resource}:${Access}`)}</b>
-                <span class="mono">{verbatim(Segment)}</span>
-                {Namespace && <span class="kind">{verbatim(Namespace)}</span>}
-                <span class="count">{sentence('deniedTimes', { token: AccessorID, count: Count })}</span>
-              </a>
-            </li>
-          ))}
-        </ul>
-      )}
-    </>
   )
 }

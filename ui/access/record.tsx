@@ -11,6 +11,7 @@ import { Drafts, type DraftHandle } from '../parts/drafts.ts'
 import { Breadcrumbs, Heading } from '../parts/heading.tsx'
 import { say, sentence, verbatim } from '../parts/language.tsx'
 import { navigate, useTitle, visit } from '../parts/navigation.ts'
+import { TokenDenials } from './denials.tsx'
 import type { EditedRecord, RecordForm } from './fields.tsx'
 import { PolicyFields, RoleFields, TokenFields } from './grant-fields.tsx'
 import { kinds, titleOf, type AccessRecord, type KindName } from './kinds.ts'
@@ -91,6 +92,7 @@ export function RecordView({ kind, id }: { kind: KindName; id: string }): Compon
           {!form.isBuiltIn && <SaveBar isNew={form.isNew} draft={draft} actions={actions} />}
         </form>
       )}
+      {stored?.AccessorID && <TokenDenials accessor={stored.AccessorID} />}
       {kind === 'auth-methods' && stored?.Name && <MethodRules method={stored.Name} />}
     </>
   )

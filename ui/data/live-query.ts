@@ -71,6 +71,8 @@ const shownHeaders = [
   'X-Consul-Results-Filtered-By-ACLs',
   'X-Proconsul-Incomplete',
   'X-Proconsul-History-From',
+  'X-Proconsul-Servers-Missing',
+  'X-Proconsul-Denials-Dropped',
   'X-Proconsul-Default-Intention-Policy',
 ]
 
