@@ -3,6 +3,7 @@ import { execFileSync } from 'node:child_process'
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { withAccessControl, type Product } from './products.ts'
 
 const root = join(import.meta.dirname, '..')
 
@@ -45,6 +46,12 @@ function releaseBundle(release: string): string {
 export function chosenRelease(): Readonly<Record<string, string>> {
   const release = process.argv.find((argument) => argument.startsWith('--release='))?.split('=')[1]
   return release === undefined ? {} : { [release]: releaseBundle(release) }
+}
+
+/** This code and the chosen release, both with access control. */
+export function bundlesWithAccessControl(): readonly Product[] {
+  const programs = { proconsul: process.env['PROCONSUL'] ?? ourBundle(), ...chosenRelease() }
+  return Object.entries(programs).map(([name, program]) => withAccessControl(name, program))
 }
 
 /** A file below `src/`, the name of a constant or field in it that has a number, and another number. */

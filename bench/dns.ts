@@ -92,7 +92,7 @@ async function steadyLoad(question: string, host: string, seconds: number): Prom
 }
 
 /** The output goes to a file, because reading it would take CPU time from the measured programs. */
-async function dnsperf(host: string, question: string, args: readonly string[]): Promise<string> {
+export async function dnsperf(host: string, question: string, args: readonly string[]): Promise<string> {
   const folder = mkdtempSync(join(tmpdir(), 'proconsul-dnsperf-'))
   const questions = join(folder, 'questions')
   const output = join(folder, 'output')

@@ -7,13 +7,13 @@
  *     npm run bench -- --release=0.11.0    also beside that release; both run from their bundles
  *     npm run bench -- --threads=2        ours with `http_threads` beside ours without
  *     npm run bench -- --encryption       ours with a gossip key beside ours without
- *     npm run bench -- --access-control   ours with access control beside ours without
+ *     npm run bench -- --access-control   ours with access control beside ours without, or with --release beside that
  *     npm run bench -- --heap             the bytes that each agent allocates and promotes for a request, instead of rates
  *
  * Requests take --starts=3 --slices=28 --warm-up-slices=12, and --without=control,etcd leaves out columns. DNS takes
  * --seconds=5 --rounds=3 --warm-up=10, and failover --kills=20.
  */
-import { chosenRelease, ourBundle } from './bundles.ts'
+import { bundlesWithAccessControl, chosenRelease, ourBundle } from './bundles.ts'
 import { withClusters } from './clusters.ts'
 import { measureDns } from './dns.ts'
 import { failover, failoverForApplications } from './failover.ts'
@@ -48,7 +48,7 @@ function bundledProducts(): readonly Product[] {
 
 const comparisons: Readonly<Record<string, () => readonly Product[]>> = {
   '--encryption': withAndWithoutKey,
-  '--access-control': withAndWithoutAccessControl,
+  '--access-control': textOption('release', '') ? bundlesWithAccessControl : withAndWithoutAccessControl,
 }
 const comparison = process.argv.find((argument) => argument in comparisons) ?? ''
 const omitted = textOption('without', '').split(',')

@@ -134,12 +134,18 @@ export function withAndWithoutKey(): readonly Product[] {
   return [consulLike('encrypted', ours, [`-encrypt=${key}`]), consulLike('plain', ours)]
 }
 
-/** Measures the cost of access control. Requests without a token use one that may do everything. */
-export function withAndWithoutAccessControl(): readonly Product[] {
-  const token = '11111111-2222-3333-4444-555555555555'
-  const tokens = `tokens { initial_management = "${token}" default = "${token}" }`
+export const managementToken = '11111111-2222-3333-4444-555555555555'
+
+/** Requests without a token use one that may do everything. */
+export function withAccessControl(name: string, program: string): Product {
+  const tokens = `tokens { initial_management = "${managementToken}" default = "${managementToken}" }`
   const acl = `acl { enabled = true default_policy = "deny" ${tokens} }`
-  return [consulLike('access control', ours, [`-hcl=${acl}`]), consulLike('without', ours)]
+  return consulLike(name, program, [`-hcl=${acl}`])
+}
+
+/** Measures the cost of access control. */
+export function withAndWithoutAccessControl(): readonly Product[] {
+  return [withAccessControl('access control', ours), consulLike('without', ours)]
 }
 
 /** For tables. */
