@@ -102,6 +102,7 @@ const featureMap: Readonly<Record<string, readonly string[]>> = {
   'catalog-metrics': ['history'],
   notifications: ['history'],
   peering: ['mesh'],
+  enrolment: ['acl'],
   'web-ui': ['history', 'notifications', 'peering'],
   queries: ['mesh', 'peering'],
   kubernetes: ['mesh'],

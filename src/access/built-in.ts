@@ -12,6 +12,12 @@ export const reservedIdPrefix = '00000000-0000-0000-0000-0000000000'
 
 export const managementPolicyId = `${reservedIdPrefix}01`
 
+/** The policies and global tokens that a cluster key creates. Operators may edit these policies. */
+export const hostsPolicyId = `${reservedIdPrefix}e1`
+export const serversPolicyId = `${reservedIdPrefix}e2`
+export const operatorAccessorId = '09e7a702-0000-4000-8000-000000000000'
+export const replicationAccessorId = '7e911ca0-0000-4000-8000-000000000000'
+
 export const builtInPolicies: readonly BuiltInPolicy[] = [
   {
     id: managementPolicyId,

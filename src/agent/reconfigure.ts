@@ -15,6 +15,8 @@ export interface CurrentConfig {
 interface Parts {
   readonly current: CurrentConfig
   readonly certificates: Pick<Certificates, 'read'>
+  /** Checks the cluster key, on a server that has one. */
+  readonly readKeys?: ((config: AgentConfig) => () => void) | undefined
   readonly local: { reconfigure(config: AgentConfig): Promise<void> }
   readonly key: Pick<ConfiguredKey, 'change'>
   readonly pools: Pools
@@ -25,13 +27,15 @@ interface Parts {
 /** Steps that may fail come first, so that a failure changes nothing. */
 export async function reconfigure(
   next: AgentConfig,
-  { current, certificates, local, key, pools, listeners }: Parts,
+  { current, certificates, readKeys, local, key, pools, listeners }: Parts,
 ): Promise<void> {
   const config = reloaded(current.config, next)
   const useCertificates = certificates.read(tlsOf(config))
+  const useKeys = readKeys?.(config)
   await local.reconfigure(config)
   await key.change(config.gossip.encryptKey)
   useCertificates()
+  useKeys?.()
   for (const listener of listeners) listener(config)
   addTags(pools, { [formatTag]: String(config.formatLevel) })
   current.config = config

@@ -36,6 +36,14 @@ export const conditionTable = {
     'The catalog rejects the token of a service that is not registered yet, so the instance cannot be discovered',
     'Register the service with a token that has `service:write`',
   ),
+  'not-enrolled': action(
+    'The servers of a secured cluster do not accept this host, as after the restore of an older backup. It serves only what it has cached',
+    'Restart it with a new invitation',
+  ),
+  'invite-expiring': action(
+    'An invitation that was made for more than a week expires within a week. New hosts will then be refused',
+    'Create another, and put it where new hosts read theirs',
+  ),
   'node-name-taken': action(
     "An external node with services has the agent's name and another address, so none of the agent's services can be discovered",
     'Give the agent another `node_name`, or deregister the external node',

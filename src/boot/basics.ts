@@ -16,6 +16,7 @@ import type { Shutdown } from '../base/shutdown.ts'
 import type { AgentConfig } from '../config/config.ts'
 import { thisHost } from '../config/host.ts'
 import type { Limits } from '../config/limits.ts'
+import type { Secured, SecuredParts } from '../features/enrolment/secured.ts'
 import { features, metricTable } from '../features/features.ts'
 import { AgentFollowMonitor } from '../follow/monitor.ts'
 import { Refusals } from '../namespaces/agent/refusals.ts'
@@ -45,6 +46,8 @@ export interface Basics extends Pick<Launch, 'config' | 'reload'> {
   readonly lifecycle: Lifecycle
   readonly resources: Resources
   readonly conditions: Resources['conditions']
+  /** Undefined without a cluster key or an enrolment. */
+  readonly secured: Secured | undefined
   readonly network: Network
   readonly routes: RouteTable
   readonly openScope: OpenScope
@@ -63,6 +66,7 @@ export async function openBasics({ config, log, reload }: Launch, shutdown: Shut
   resources.conditions.add(() => hostWatch.conditions())
   const refusals = new Refusals(tools)
   resources.conditions.add(() => refusals.conditions())
+  const secured = await openSecured({ config, nodeId, tools, conditions: resources.conditions }, shutdown)
   return {
     config,
     reload,
@@ -73,11 +77,25 @@ export async function openBasics({ config, log, reload }: Launch, shutdown: Shut
     lifecycle,
     resources,
     conditions: resources.conditions,
-    network: await openNetwork({ config, nodeId, tools }, shutdown),
+    secured,
+    network: await openNetwork({ config, nodeId, tools, provided: secured }, shutdown),
     routes: new RouteTable(features.flatMap((feature) => feature.routes ?? [])),
     openScope: scopeOpener(tools, resources.conditions),
     refusals,
   }
+}
+
+/** A new host waits here until a server has enrolled it. */
+async function openSecured(
+  parts: Omit<SecuredParts, 'dataDir'>,
+  shutdown: Shutdown,
+): Promise<Secured | undefined> {
+  const { enrolment, server, dataDir } = parts.config
+  if (!enrolment.isSecured || dataDir === undefined) return undefined
+  const role = await (server
+    ? import('../features/enrolment/server/open.ts')
+    : import('../features/enrolment/host/open.ts'))
+  return role.openSecured({ ...parts, dataDir }, shutdown)
 }
 
 function openTools(config: AgentConfig, log: Launch['log'], shutdown: Shutdown): AgentTools {

@@ -25,10 +25,11 @@ export async function openAgentFeatures({
   tools,
   conditions,
   network,
+  secured,
 }: Basics): Promise<AgentFeatures> {
   const basics: AgentBasics = { config, tools, conditions }
   const acl = config.acl.enabled ? await import('../features/acl/on-agent.ts') : undefined
-  const access = await acl?.openAccess(basics)
+  const access = await acl?.openAccess(basics, secured?.tokens)
   const consumers = openConsumers(basics)
   const xds = openXds(basics, () => conditions.current())
   const used = [...(access ? [access] : []), consumers, ...(await openFeatures(features, basics)), xds]

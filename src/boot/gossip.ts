@@ -30,5 +30,12 @@ export async function startGossip({ basics, features, role }: Parts, shutdown: S
   )
   const joiners = createJoiners({ config, tools, pools, network, server, onFatal })
   role.startTasks?.(pools, joiners)
+  const stopRenewal = basics.secured?.startRenewal?.({
+    ...network,
+    pool: pools.lan,
+    joiner: joiners.lan,
+    onFatal,
+  })
+  if (stopRenewal) shutdown.push(stopRenewal)
   return { pools, joiners }
 }

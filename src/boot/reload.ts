@@ -31,5 +31,13 @@ export function reloader(
     followMonitor.notifyInputChange,
   ]
   return (next) =>
-    reconfigure(next, { current, certificates, local: services.locals, key, pools, listeners: others })
+    reconfigure(next, {
+      current,
+      certificates,
+      readKeys: basics.secured?.read,
+      local: services.locals,
+      key,
+      pools,
+      listeners: others,
+    })
 }

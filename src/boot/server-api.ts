@@ -83,7 +83,8 @@ async function openDefaultApi({ basics, tokens, serverFeatures }: Parts, place: 
   const consumers = openServerConsumers(ports, control?.callers)
   const declared = await openFeatures(serverFeatures.inDefault, ports)
   const notifications = openNotifications(ports)
-  const used = [...(acl ? [acl] : []), consumers, ...declared, notifications]
+  const enrolment = basics.secured?.openServer?.(ports, basics.network)
+  const used = [acl, enrolment, consumers, ...declared, notifications].filter((each) => each !== undefined)
   return {
     notifications,
     control,

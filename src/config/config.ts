@@ -13,6 +13,8 @@ export const hostReadingsKey = Symbol('host readings')
 /** The frozen result of defaults, files and flags. Features read their part with `settingsOf`. */
 export interface AgentConfig extends Resolved<typeof coreSettings> {
   readonly acl: AccessConfig
+  /** `isSecured`: by a cluster key or an invitation. The feature declares these settings. */
+  readonly enrolment: { readonly isSecured: boolean }
   readonly [schemaKey]: Schema
   readonly [hostReadingsKey]: readonly HostReading[]
 }
@@ -41,4 +43,4 @@ interface AccessConfig {
 }
 
 /** The sections that the handlers of the replicated registry read. */
-export type ApiConfig = Pick<AgentConfig, keyof typeof apiSettings | 'limits' | 'coordinates'>
+export type ApiConfig = Pick<AgentConfig, keyof typeof apiSettings | 'limits' | 'coordinates' | 'enrolment'>

@@ -1,6 +1,8 @@
 /** How a feature declares its settings and reads their values. */
 import { invariant } from '../base/invariant.ts'
+import type { Choices } from './choices.ts'
 import type { AgentConfig } from './config.ts'
+import type { Variables } from './image-variables.ts'
 import type { DebugFields, Resolved, Section } from './setting.ts'
 import type { GrpcTls } from './tls.ts'
 
@@ -10,6 +12,8 @@ export interface FeatureSettings<S extends Section = Section> {
   /** The heading in the manual. A setting inside a core block, such as `dns_config`, is listed with that block. */
   readonly title: string
   readonly fields: S
+  /** Runs before any value is resolved. Adds the settings that this feature's stand for, and the problems. */
+  readonly imply?: (choices: Choices, variables: Variables) => void
   /** The types of `watches` that the feature reads and runs. The core skips them. */
   readonly watchTypes?: readonly string[]
   /** What `validate` reports about a valid configuration, such as additional ports that it opens. */

@@ -124,10 +124,16 @@ function load({ argv, schema, pipes }: Sources, host: Host, running?: AgentConfi
   readConfigFiles(files.slice(earlier), choices, fileFormat, pipes)
   for (const [key, value] of others) choices.takeFlag(key, value)
   for (const text of fragments) takeText(text, { choices, name: '-hcl', format: 'hcl' })
+  for (const feature of schema.features) feature.imply?.(choices, variables)
   const resolver = new Resolver(choices, { dev, host })
   const asWritten = resolveConfig(resolver)
   const config = running && problems.length === 0 ? resolveForRunning(running, resolver) : asWritten
-  if (!asWritten.gossip.encryptKey) problems.push(...missingKeyProblems(variables))
+  if (dev && asWritten.enrolment.isSecured)
+    problems.push(
+      '-dev keeps nothing on disk, which a cluster key needs; use -server -bootstrap -data-dir=FOLDER',
+    )
+  if (!asWritten.gossip.encryptKey && !asWritten.enrolment.isSecured)
+    problems.push(...missingKeyProblems(variables))
   if (withoutEffect.size > 0)
     warnings.push(`these settings have no effect in this version: ${[...withoutEffect].join(', ')}`)
   return {

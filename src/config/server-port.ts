@@ -11,6 +11,8 @@ export interface PortSecurity {
 }
 
 export function describeServerPort(config: AgentConfig): PortSecurity {
+  if (config.enrolment.isSecured)
+    return { summary: 'encrypted, for servers with the cluster key and enrolled hosts', advice: undefined }
   const { summary, advice } = securityOf(config)
   const isPlainRefused = config.tls.internalRpc.verifyIncoming
   if (!config.limits.consulAgents || summary.startsWith('open')) return { summary, advice }
@@ -49,7 +51,7 @@ function securityOf(config: AgentConfig): PortSecurity {
     return {
       summary: 'open to everyone, not encrypted',
       advice:
-        "set encrypt to a key from 'proconsul keygen' on all agents: it protects gossip and the server port",
+        "secure a new cluster with 'proconsul keygen -cluster' and -cluster-key-file; in a running one, set encrypt on all agents; see docs/deploying.md",
     }
   }
   if (!config.gossip.encryptVerifyIncoming) {

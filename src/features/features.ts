@@ -9,6 +9,7 @@ import { catalogMetrics } from './catalog-metrics/feature.ts'
 import { clusterServices } from './cluster-services/feature.ts'
 import { consumers } from './consumers/feature.ts'
 import { docker } from './docker/feature.ts'
+import { enrolment } from './enrolment/feature.ts'
 import type { Feature } from './feature.ts'
 import { history } from './history/feature.ts'
 import { kubernetes } from './kubernetes/feature.ts'
@@ -37,6 +38,7 @@ export const features: readonly Feature[] = [
   kubernetes,
   peering,
   adoptions,
+  enrolment,
   ...mesh,
 ]
 

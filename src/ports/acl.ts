@@ -14,6 +14,8 @@ export interface AclSettings {
   readonly defaultPolicy: 'allow' | 'deny'
   readonly downPolicy: string
   readonly resetFile: ResetFile
+  /** The first token then follows from that key, and nobody may be quicker with a bootstrap. */
+  readonly hasClusterKey?: boolean
   /** Undefined unless trial mode is on. */
   readonly usage?: UsageRecord | undefined
   /** Undefined in the primary datacenter. */

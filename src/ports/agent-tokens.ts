@@ -1,4 +1,5 @@
 /** The tokens that an agent uses for its own requests. They can change while it runs. */
+import type { Listeners } from '../base/listeners.ts'
 
 export const tokenPurposes = [
   'default',
@@ -15,6 +16,14 @@ export const tokenPurposes = [
  * servers. It gives access to `/v1/agent` of this agent.
  */
 export type TokenPurpose = (typeof tokenPurposes)[number]
+
+/** What the servers of a secured cluster have given this agent. Tokens that the operator sets take precedence. */
+export interface IssuedTokens {
+  /** Also for DNS and for services from files, but never the `default` token. Empty until there is one. */
+  readonly agent: string
+  readonly replication?: string
+  readonly changes: Listeners
+}
 
 export interface AgentTokens {
   /** Returns the secret, which is empty for the anonymous token. */

@@ -1,9 +1,11 @@
 /** What this agent presents to other agents, and what it requires from them. */
+import type { X509Certificate } from 'node:crypto'
 import {
   checkServerIdentity,
   type PeerCertificate,
   type SecureContext,
   type SecureContextOptions,
+  type TLSSocket,
 } from 'node:tls'
 import type { ChannelCredentials, ChannelOptions } from '@grpc/grpc-js'
 import type { TlsSettings, TlsSource } from '../ports/tls.ts'
@@ -62,6 +64,17 @@ export interface KnownAgents {
   serverAt(target: CallTarget): { readonly id: string; readonly accepts: readonly SecurityMode[] } | undefined
 }
 
+/** In a cluster that a key secures, this decides who may use the server port. */
+export interface GuestList {
+  readonly changes: Listeners
+  /**
+   * The returned function tells why a connection must be closed, also after each change. `isVerified`: the certificate's
+   * chain leads to a trusted CA.
+   */
+  checkOf(certificate: X509Certificate, isVerified: boolean): () => string | undefined
+  admitNewcomer(socket: TLSSocket): void
+}
+
 export interface CredentialParts {
   readonly datacenter: string
   /** The domain in the certificates of servers: `server.DATACENTER.DOMAIN`. */
@@ -73,6 +86,7 @@ export interface CredentialParts {
   readonly encrypts: { readonly incoming: boolean; readonly outgoing: boolean }
   /** Whether a server issues this agent's certificate (`auto_encrypt.tls`). */
   readonly isIssued?: boolean
+  readonly guests?: GuestList | undefined
   /** Logs failed handshakes with servers. */
   readonly log?: Logger
 }
@@ -123,6 +137,10 @@ export class Credentials implements PeerCredentials {
   /** The configured certificates and rules. */
   get settings(): TlsSettings | undefined {
     return this.#parts.tls.current
+  }
+
+  get guests(): GuestList | undefined {
+    return this.#parts.guests
   }
 
   /** What this agent announces that it accepts. If empty, only plain text. */

@@ -18,15 +18,18 @@ export interface DerivedAuthority {
  * These certificates do not expire. Anyone who can steal one can also steal the gossip key
  * next to it. Removing the key invalidates them.
  */
-const validity = { notBefore: new Date(0), notAfter: new Date('9999-12-31T23:59:59Z') }
+export const endlessValidity = { notBefore: new Date(0), notAfter: new Date('9999-12-31T23:59:59Z') }
 
 /** The header of a 32-byte Ed25519 key in PKCS #8. */
 const pkcs8Head = Buffer.from('302e020100300506032b657004220420', 'hex')
 
+export const keyFromSeed = (seed: Buffer): KeyObject =>
+  createPrivateKey({ key: Buffer.concat([pkcs8Head, seed]), format: 'der', type: 'pkcs8' })
+
 /** Names and keys must be the same in all releases. To change them, use another label. */
 export function deriveAuthority(gossipKey: KeyObject, pool: PoolName): DerivedAuthority {
   const seed = Buffer.from(hkdfSync('sha256', gossipKey, '', `proconsul ${pool} authority 1`, 32))
-  const key = createPrivateKey({ key: Buffer.concat([pkcs8Head, seed]), format: 'der', type: 'pkcs8' })
+  const key = keyFromSeed(seed)
   const publicKey = createPublicKey(key)
   const name = `Proconsul ${pool} ${fingerprintOf(publicKey).slice(0, 16)}`
   const issuer = { name: { CN: name }, key }
@@ -34,7 +37,7 @@ export function deriveAuthority(gossipKey: KeyObject, pool: PoolName): DerivedAu
     subject: issuer.name,
     publicKey,
     issuer,
-    ...validity,
+    ...endlessValidity,
     isAuthority: true,
   })
   return { name, certificate, key }
@@ -48,7 +51,7 @@ export function issueFrom({ name, key }: DerivedAuthority, dnsName: string, publ
     subject: { CN: 'Proconsul agent' },
     publicKey,
     issuer,
-    ...validity,
+    ...endlessValidity,
     purposes,
     dnsNames: [dnsName],
   })

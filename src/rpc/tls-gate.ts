@@ -7,6 +7,7 @@ import { constants } from 'node:crypto'
 import type { Socket } from 'node:net'
 import type { SecureContext, Server, TlsOptions, TLSSocket } from 'node:tls'
 import type { Logger } from '../base/logger.ts'
+import { stopAll } from '../base/stop.ts'
 import { createTlsServer } from '../base/tls/sockets.ts'
 import { fingerprintOf, poolOf, type PoolName } from './agent-name.ts'
 import { newcomer, type Credentials } from './credentials.ts'
@@ -27,6 +28,7 @@ interface GateParts {
 /** How a connection was authenticated. */
 type Origin =
   | { readonly how: 'plain text' | 'without certificate' | 'configured certificate' }
+  | { readonly how: 'guest list'; readonly check: () => string | undefined }
   | {
       readonly how: 'gossip key'
       readonly pool: PoolName
@@ -43,6 +45,8 @@ const handshakeByte = 0x16
  * time. Otherwise Raft would lose its leader.
  */
 const closingMs = 10_000
+/** Hosts enrol by the hundred, and each review visits all connections. */
+const guestsChangeMs = 250
 
 export class TlsGate {
   readonly #parts: GateParts
@@ -74,7 +78,17 @@ export class TlsGate {
 
   /** The returned function stops it. */
   start(): () => void {
-    return this.#parts.credentials.onChange(() => this.#review())
+    const { credentials } = this.#parts
+    let timer: NodeJS.Timeout | undefined
+    const review = (): void => {
+      timer = undefined
+      this.#reviewGuests()
+    }
+    return stopAll([
+      credentials.onChange(() => this.#review()),
+      credentials.guests?.changes.add(() => void (timer ??= setTimeout(review, guestsChangeMs))),
+      () => clearTimeout(timer),
+    ])
   }
 
   /** `start`: the first bytes. The socket is paused. */
@@ -98,6 +112,14 @@ export class TlsGate {
       }
     }
     this.#endPlainText()
+    this.#reviewGuests()
+  }
+
+  #reviewGuests(): void {
+    for (const [socket, origin] of this.#open) {
+      const reason = origin.how === 'guest list' ? origin.check() : undefined
+      if (reason) this.#refuse(socket, reason)
+    }
   }
 
   #endPlainText(): void {
@@ -124,8 +146,10 @@ export class TlsGate {
 
   #onHandshake(socket: TLSSocket): void {
     socket.on('error', () => {})
-    const { admitNewcomer } = this.#parts
+    const { admitNewcomer, credentials } = this.#parts
+    const { guests } = credentials
     if (nameOf(socket).startsWith(newcomer)) {
+      if (guests) return this.#inTurn(socket, () => guests.admitNewcomer(socket))
       if (admitNewcomer) return this.#inTurn(socket, admitNewcomer)
       return this.#refuse(socket, 'it requests a certificate, and auto_encrypt.allow_tls is not set here')
     }
@@ -142,7 +166,13 @@ export class TlsGate {
   /** Returns the reason if the connection is rejected. */
   #authenticate(socket: TLSSocket): Origin | string {
     const { credentials } = this.#parts
-    const { settings } = credentials
+    const { settings, guests } = credentials
+    if (guests) {
+      const certificate = socket.getPeerX509Certificate()
+      if (!certificate) return 'it has no certificate'
+      const check = guests.checkOf(certificate, socket.authorized)
+      return check() ?? { how: 'guest list', check }
+    }
     const pool = poolOf(nameOf(socket))
     const cause = socket.authorized ? undefined : causeOf(socket.authorizationError)
     if (pool) {

@@ -75,7 +75,7 @@ test('a server with the data of another cluster is kept out, and both clusters k
   await eventually('it is kept out, and learns why', async () => {
     const { status, body } = await stranger.api.request('PUT', `/v1/agent/join/${server.host}`)
     expect(status).toBe(500)
-    return body.toString().includes('another cluster')
+    return body.toString().includes('a server never changes its cluster')
   })
   for (const [agent, owner] of [
     [stranger, 'the stranger'],

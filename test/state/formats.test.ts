@@ -68,6 +68,7 @@ const commands: Readonly<Record<Command['type'], number>> = {
   'sweep-imports': 202,
   'change claim of exports': 203,
   'change adoption': 210,
+  'change-enrolment': 211,
 }
 
 test.each(Object.entries(commands))('the number of the command %s never changes: %i', (type, number) => {
@@ -158,6 +159,9 @@ test('the numbers of snapshot record kinds never change', () => {
     ['imported instance', 201],
     ['claim of exports', 203],
     ['adoption', 210],
+    ['cluster key', 211],
+    ['invitation', 212],
+    ['enrolled host', 213],
   ])
 })
 

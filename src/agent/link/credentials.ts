@@ -4,7 +4,7 @@ import type { Logger } from '../../base/logger.ts'
 import { openKeyring, type Keyring, type PoolEncryption } from '../../gossip/index.ts'
 import type { TlsSource } from '../../ports/tls.ts'
 import type { PoolName } from '../../rpc/agent-name.ts'
-import { Credentials } from '../../rpc/credentials.ts'
+import { Credentials, type GuestList } from '../../rpc/credentials.ts'
 import type { AgentConfig } from '../../config/config.ts'
 
 /** The keyring of each encrypted gossip pool that this agent belongs to. */
@@ -34,12 +34,21 @@ export function encryptionOf({ dataDir, gossip }: AgentConfig, pool: PoolName): 
 interface Owner {
   readonly config: AgentConfig
   readonly nodeId: string
-  readonly keyrings: Keyrings
+  /** Agents with one of these keys can authenticate with it. */
+  readonly keyrings: Partial<Keyrings>
   readonly tls: TlsSource
+  readonly guests?: GuestList | undefined
   readonly log: Logger
 }
 
-export async function openCredentials({ config, nodeId, keyrings, tls, log }: Owner): Promise<Credentials> {
+export async function openCredentials({
+  config,
+  nodeId,
+  keyrings,
+  tls,
+  guests,
+  log,
+}: Owner): Promise<Credentials> {
   const { datacenter, dns, gossip } = config
   const identities = { lan: await identityOf('lan'), wan: await identityOf('wan') }
   const encrypts = { incoming: gossip.encryptVerifyIncoming, outgoing: gossip.encryptVerifyOutgoing }
@@ -49,6 +58,7 @@ export async function openCredentials({ config, nodeId, keyrings, tls, log }: Ow
     tls,
     identities,
     encrypts,
+    guests,
     isIssued: config.tls.autoEncrypt.tls,
     log: log.child({ area: 'tls' }),
   })

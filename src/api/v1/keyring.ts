@@ -3,7 +3,13 @@ import type { KeyedPool } from '../../ports/registry.ts'
 import { withoutCaller, type ApiReply } from '../../ports/request.ts'
 import { routedHeader } from '../../ports/route.ts'
 import { badRequest, failure } from '../../base/failure.ts'
-import { isFingerprint, keyFault, type KeyReport, type KeyTask } from '../../base/rules/gossip-key.ts'
+import {
+  isFingerprint,
+  keyFault,
+  managedKeysRefusal,
+  type KeyReport,
+  type KeyTask,
+} from '../../base/rules/gossip-key.ts'
 import type { Call } from '../call.ts'
 import { decodeBody, object, text } from '../../records/decode.ts'
 import { parseFlag } from '../../base/syntax/parse-flag.ts'
@@ -30,6 +36,7 @@ const methods = { list: 'GET', install: 'POST', use: 'PUT', remove: 'DELETE' } a
 /** Any server can handle this. Consul sends no body after a change; we report how many members applied it. */
 export function keyring(kind: KeyTask['kind']): (context: RegistryContext, call: Call) => Promise<ApiReply> {
   return async (context, { query, request }) => {
+    if (kind !== 'list' && context.settings.enrolment.isSecured) throw badRequest(managedKeysRefusal)
     const key = kind === 'list' ? '' : decodeBody(request.body, readKey).Key
     const task = { kind, key, relayFactor: relayFactorOf(query) }
     const localOnly = localOnlyOf(query, kind)

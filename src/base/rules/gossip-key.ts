@@ -42,3 +42,6 @@ export interface KeyReport {
   readonly keys: ReadonlyMap<string, number>
   readonly primaryKeys: ReadonlyMap<string, number>
 }
+
+export const managedKeysRefusal =
+  'the gossip keys follow from the cluster key; "proconsul host remove -stolen" replaces them'

@@ -3,6 +3,8 @@ import { recommendationsFor } from '../../config/exposure.ts'
 import { thisHost, type Host } from '../../config/host.ts'
 import { openNodeId } from '../../boot/identity.ts'
 import { agentFlagsOf, configLoader, loadConfig, type Loaded } from '../../config/load.ts'
+import type { Variables } from '../../config/image-variables.ts'
+import { secretVariables } from '../../features/enrolment/settings.ts'
 import { schema } from '../../features/features.ts'
 import { isFailure } from '../../base/failure.ts'
 import { runAgent, type AgentRun } from '../agent/agent-run.ts'
@@ -30,23 +32,28 @@ export const agent: Command = {
   },
   async run(argv, cli) {
     const loadFor = configLoader(argv, schema)
-    const load = (host: Host): Loaded => loadFor(withVariables(host, cli))
+    const variables = takeVariables(cli)
+    const load = (host: Host): Loaded => loadFor(withVariables(host, variables))
     const first = load(thisHost())
     if (first.help) return 'help'
     const { NOTIFY_SOCKET: systemd } = cli.environment
     const stopExtending = systemd ? extendStartTimeout(systemd) : () => {}
-    return start({ argv, load, first, onStarted: stopExtending }, cli).finally(stopExtending)
+    return start({ argv, variables, load, first, onStarted: stopExtending }, cli).finally(stopExtending)
   },
 }
 
 interface Start extends Pick<AgentRun, 'onStarted'> {
   readonly argv: readonly string[]
+  readonly variables: Variables
   readonly load: (host: Host) => Loaded
   readonly first: Loaded
 }
 
 /** Resolves with the exit code. */
-async function start({ argv, load, first, onStarted }: Start, cli: CliEnvironment): Promise<number> {
+async function start(
+  { argv, variables, load, first, onStarted }: Start,
+  cli: CliEnvironment,
+): Promise<number> {
   const prepared = await Promise.race([prepare(first, load, cli), ...stopsOfWait(first, cli)])
   if (typeof prepared === 'string') throw new CliError(`==> ${prepared}: the agent was not started`)
   const { atStart, config, nodeId } = prepared
@@ -60,7 +67,7 @@ async function start({ argv, load, first, onStarted }: Start, cli: CliEnvironmen
   const reloader = new Reloader({
     log,
     atStart,
-    readAgain: () => loadConfig(argv, withVariables(thisHost(), cli), schema, config),
+    readAgain: () => loadConfig(argv, withVariables(thisHost(), variables), schema, config),
   })
   const unfollow = config.autoReload ? reloader.follow() : undefined
   try {
@@ -71,8 +78,14 @@ async function start({ argv, load, first, onStarted }: Start, cli: CliEnvironmen
 }
 
 /** Not a copy, which would run the host's getters. */
-const withVariables = (host: Host, { environment }: CliEnvironment): Host =>
-  Object.assign(host, { variables: environment })
+const withVariables = (host: Host, variables: Variables): Host => Object.assign(host, { variables })
+
+/** Scripts for checks and watches inherit the environment, and must not get these secrets. */
+function takeVariables({ environment }: CliEnvironment): Variables {
+  const variables = { ...environment }
+  for (const name of Object.values(secretVariables)) Reflect.deleteProperty(environment, name)
+  return variables
+}
 
 interface Prepared {
   readonly atStart: Loaded

@@ -1,5 +1,5 @@
 /** What every agent runs when ACLs are enabled: the management of its own tokens. */
-import type { AgentTokens } from '../../ports/agent-tokens.ts'
+import type { AgentTokens, IssuedTokens } from '../../ports/agent-tokens.ts'
 import type { ApiHandler } from '../../ports/request.ts'
 import type { AgentBasics, FeatureOnAgent } from '../feature.ts'
 import { aclAgentHandlers } from './agent-token.ts'
@@ -14,11 +14,12 @@ export interface AgentAccess extends FeatureOnAgent {
   onClient(ask: ApiHandler, nodeId: string): Promise<ClientAccess>
 }
 
-export async function openAccess(agent: AgentBasics): Promise<AgentAccess> {
+export async function openAccess(agent: AgentBasics, issued?: IssuedTokens): Promise<AgentAccess> {
   const { tools } = agent
   const config = withAcl(agent.config)
   const log = tools.log.child({ area: 'acl' })
   const tokens = await OwnTokens.open(config, log)
+  if (issued) tokens.use(issued)
   return {
     tokens,
     async onClient(ask, nodeId) {

@@ -1,4 +1,5 @@
 /** Adds and removes the outer layers of packets and streams: the label of the pool, and encryption. */
+import type { KeyObject } from 'node:crypto'
 import { invariant } from '../../base/invariant.ts'
 import { type StreamRules, encryptedHead } from '../wire/frame.ts'
 import { swimType } from '../wire/swim-messages.ts'
@@ -49,6 +50,20 @@ export class Envelope {
       }),
     }
     this.requestRules = { ...this.answerRules, labelHeader: this.#labelHeader }
+    if (ring?.remedy) this.answerRules = { ...this.answerRules, remedy: ring.remedy }
+  }
+
+  /** For one stream that another agent has opened. A managed keyring answers with its key, because a new server lacks the primary one. */
+  incoming(): { readonly rules: StreamRules; readonly wrapAnswer: (frame: Buffer) => Buffer } {
+    const ring = this.#ring
+    if (!ring?.remedy) return { rules: this.requestRules, wrapAnswer: (frame) => this.wrapAnswer(frame) }
+    let used: KeyObject | undefined
+    const decrypt = (sealed: Buffer, head: Buffer): Buffer | undefined => {
+      let plain: Buffer | undefined
+      used = ring.keys.find((key) => (plain = unseal(sealed, [key], Buffer.concat([head, this.#label]))))
+      return plain
+    }
+    return { rules: { ...this.requestRules, decrypt }, wrapAnswer: (frame) => this.wrapAnswer(frame, used) }
   }
 
   wrapPacket(plain: Buffer): Buffer {
@@ -78,11 +93,11 @@ export class Envelope {
     return Buffer.concat([this.#labelHeader, this.wrapAnswer(frame)])
   }
 
-  wrapAnswer(frame: Buffer): Buffer {
-    if (!this.#sealing) return frame
+  wrapAnswer(frame: Buffer, key = this.#sealing?.primary): Buffer {
+    if (!key) return frame
     const head = encryptedHead(sealBytes + frame.length)
     const bound = Buffer.concat([head, this.#label])
-    return Buffer.concat([head, seal(frame, this.#sealing.primary, { bound })])
+    return Buffer.concat([head, seal(frame, key, { bound })])
   }
 }
 

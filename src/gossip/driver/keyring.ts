@@ -9,7 +9,12 @@ import { replaceFile, syncFolder } from '../../base/files/replace-file.ts'
 import { fileWrites } from '../../base/files/write-queue.ts'
 import { failure } from '../../base/failure.ts'
 import { Listeners } from '../../base/listeners.ts'
-import { fingerprintPrefix, isFingerprint, keyFault } from '../../base/rules/gossip-key.ts'
+import {
+  fingerprintPrefix,
+  isFingerprint,
+  keyFault,
+  managedKeysRefusal,
+} from '../../base/rules/gossip-key.ts'
 import type { Logger } from '../../base/logger.ts'
 import { decodeText, parseJson } from '../../base/text.ts'
 import type { PoolEncryption } from '../ports.ts'
@@ -35,9 +40,13 @@ interface Origin {
   readonly withheld?: readonly string[]
   /** The key in the configuration, in base64. */
   readonly configured?: string | undefined
+  /** See `managed`. */
+  readonly remedy?: string
 }
 
 export class Keyring {
+  /** Only for a managed keyring: what to do about an agent that has none of its keys. */
+  readonly remedy: string | undefined
   #keys: readonly KeyObject[]
   #withheld: readonly KeyObject[]
   #hasWithheldFile: boolean
@@ -59,6 +68,18 @@ export class Keyring {
     this.#configured = origin.configured
     this.#file = file
     this.#isKept = isKept
+    this.remedy = origin.remedy
+  }
+
+  /** Only its owner changes it, with `replace`, which must come first. No key of it is ever sent through gossip. */
+  static managed(remedy: string): Keyring {
+    return new Keyring([], undefined, { remedy })
+  }
+
+  /** Takes keys in base64, the primary one first. */
+  replace(keys: readonly string[]): void {
+    this.#keys = this.#withheld = keys.map((key) => createSecretKey(key, 'base64'))
+    this.#listeners.notify()
   }
 
   get keys(): readonly KeyObject[] {
@@ -160,7 +181,7 @@ export class Keyring {
     { withholdsLast = false } = {},
   ): Promise<string | undefined> {
     const change = async (): Promise<string | undefined> => {
-      const keys = decide()
+      const keys = this.remedy === undefined ? decide() : managedKeysRefusal
       if (typeof keys !== 'object') return keys
       const isWithheld = (key: KeyObject): boolean =>
         this.#withheld.includes(key) || (withholdsLast && key === keys.at(-1))

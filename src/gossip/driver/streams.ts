@@ -82,13 +82,14 @@ export class Streams {
       this.#incomingBytes -= bytes
       stopWaiting()
     })
+    const { rules, wrapAnswer } = this.#envelope.incoming()
     const send = (reply: Reply): void => {
       if (!reply || socket.destroyed) return void socket.destroy()
-      socket.end(this.#envelope.wrapAnswer(reply))
+      socket.end(wrapAnswer(reply))
       // What the kernel has not taken stays in memory until the peer reads.
       if (socket.writableLength > 0) count(reply)
     }
-    this.#readRequest(socket, (frame) => {
+    this.#readRequest(socket, new FrameReader(rules), (frame) => {
       const reply = answer(frame)
       if (reply instanceof Promise) void reply.then(send)
       else send(reply)
@@ -108,8 +109,7 @@ export class Streams {
   }
 
   /** Probes are answered at once. Decoding a long frame, and answering any state, wait for the pacer. */
-  #readRequest(socket: Socket, found: (frame: Frame) => void): void {
-    const reader = new FrameReader(this.#envelope.requestRules)
+  #readRequest(socket: Socket, reader: FrameReader, found: (frame: Frame) => void): void {
     const chunks: Buffer[] = []
     let [bytes, frame]: [number, Frame | undefined] = [0, undefined]
     const proceed = (): void => {

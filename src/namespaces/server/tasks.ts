@@ -29,7 +29,7 @@ export function startNamespaceTasks(
     ...features.map((feature) => feature.whileServer?.({ ...cluster, ask })),
     whileLeader(leader.raft, registry.state, [
       ...expiryTasks(parts),
-      ...gossipTasks(parts, versionLimits, membersIn(registry, leader.pool)),
+      ...gossipTasks(parts, versionLimits, membersIn(registry, leader.members)),
       () => stopAll(features.map((feature) => feature.whileLeader?.(loop.repeat))),
     ]),
   ])

@@ -49,6 +49,8 @@ export interface LeaderParts {
   readonly autopilot: Autopilot
   readonly sessions: SessionKeeper
   readonly pool: GossipPool
+  /** Those of the pool that belong into the catalog. */
+  readonly members: CatalogMembers
   /** All namespaces of a server share these two. */
   readonly writeBudget: WriteBudget
   readonly syncRequestPacer: SyncRequestPacer
@@ -77,7 +79,7 @@ export function coreLeaderTasks(
     () => announceLeadership(registry.state, pool),
     ...expiryTasks(parts),
     () => repeat(inPasses(passes, foundCluster({ registry, autopilot }, { issuesCertificates }))),
-    ...gossipTasks(parts, versionLimits, pool),
+    ...gossipTasks(parts, versionLimits, parts.members),
   ]
 }
 

@@ -136,10 +136,10 @@ function preservedRecords(schema: Schema, owner: Owner): ReadonlyMap<Table, (rec
   const all = tables.flatMap((each) => each.preservedInRestore?.(owner.recordsOf(each)) ?? [])
   const byTable = Map.groupBy(all, ({ table }) => schema.table(table.name))
   return new Map(
-    Array.from(byTable, ([table, preserved]) => [
-      table,
-      (record) => preserved.some(({ key }) => storedKey(table, key) === storedKey(table, table.key(record))),
-    ]),
+    Array.from(byTable, ([table, preserved]) => {
+      const keys = new Set(preserved.map(({ key }) => storedKey(table, key)))
+      return [table, (record) => keys.has(storedKey(table, table.key(record)))]
+    }),
   )
 }
 

@@ -6,7 +6,8 @@ const accusation = { node: 'suspect', incarnation: 1, from: 'other' }
 /** Lets the time pass while the other member answers our probes in this way. */
 function answer(me: Member, over: 'tcp' | 'udp', forMs: number): void {
   for (let waited = 0; waited < forMs; waited += 100) {
-    if (over === 'tcp') for (const { seqNo } of me.wait(100).pings) me.core.serf.swim.prober.onStreamPinged(seqNo)
+    if (over === 'tcp')
+      for (const { seqNo } of me.wait(100).pings) me.core.serf.swim.prober.onStreamPinged(seqNo)
     else for (const { seqNo } of me.sent('ping', 100)) me.receive('ack', { seqNo, payload: Buffer.alloc(0) })
   }
 }

@@ -61,6 +61,7 @@ function lead(
     autopilot: { settings: anAutopilot() } as unknown as Autopilot,
     sessions: { task: () => ({ run: async () => {} }) } as unknown as SessionKeeper,
     pool: pool.pool,
+    members: pool.pool,
     writeBudget,
     syncRequestPacer: new SyncRequestPacer(clock),
     expectsAgents,

@@ -1,6 +1,7 @@
 /** The one cluster that an agent belongs to. This collects the facts for `decide`, and carries out its decisions. */
 import { isDeepStrictEqual } from 'node:util'
 import type { Condition } from '../../../base/condition.ts'
+import { badRequest } from '../../../base/failure.ts'
 import { Listeners } from '../../../base/listeners.ts'
 import type { Logger } from '../../../base/logger.ts'
 import { formatAddress } from '../../../base/net/address.ts'
@@ -21,6 +22,8 @@ interface BelongingParts {
   readonly isServer: boolean
   readonly log: Logger
 }
+
+type Destination = Pick<Sighting, 'cluster' | 'addresses'>
 
 /** After a crash, the saved time is up to this much too early, which widens what counts as a rebuild. */
 const saveHeardEveryMs = 600_000
@@ -51,6 +54,7 @@ export class Belonging {
   #hasTried = false
   /** The last decision that an operator should hear of. */
   #objection: Decision | undefined
+  #enrolment: (() => Destination) | undefined
 
   constructor(parts: BelongingParts) {
     this.#parts = parts
@@ -75,6 +79,28 @@ export class Belonging {
       if (this.#home)
         await file.save({ ...this.#home, heardAtMs: this.#heardAtMs, ...(isAlone && { servers: [] }) })
     }
+  }
+
+  /**
+   * An enrolled host would lose its cache in a cluster that does not accept it. So it never follows what gossip shows, and belongs to
+   * the cluster of its enrolment. Call this after `follow`.
+   */
+  enrol(enrolment: () => Destination): void {
+    this.#enrolment = enrolment
+    this.followEnrolment('has enrolled this host')
+  }
+
+  followEnrolment(why: string): void {
+    const destination = this.#enrolment?.()
+    this.#objection = undefined
+    if (destination && destination.cluster !== this.clusterId) this.#enter(destination, why)
+  }
+
+  /** Which of the clusters that have accepted an enrolled host it should follow, now that its own has not answered. */
+  weigh(offers: readonly Meeting[]): { readonly sighting: Sighting; readonly why: string } | undefined {
+    const decision = decide({ ...this.#situation(true), isRepointed: false }, this.#sightingsIn(offers))
+    this.#objection = decision.action === 'stay' && !this.hasServers ? decision : undefined
+    return decision.action === 'follow' ? decision : undefined
   }
 
   get clusterId(): string | undefined {
@@ -125,6 +151,7 @@ export class Belonging {
 
   /** Sees the state of an agent that has called, or that gossip has asked. */
   meet(meeting: Meeting): void {
+    if (this.#enrolment) return
     if (this.hasServers || (!this.#home && !this.isOpen) || (this.#home && this.#parts.isServer)) return
     const sightings = this.#sightingsIn([meeting]).map((each) => ({ ...each, isNamed: !this.#home }))
     const decision = decide(this.#situation(false), sightings)
@@ -135,6 +162,7 @@ export class Belonging {
   /** For one attempt with the join addresses. */
   joinRules(): JoinRules {
     const { file, directory } = this.#parts
+    if (this.#enrolment) return { also: this.hasServers ? [] : this.#enrolment().addresses, judge: () => {} }
     // Gossip tries its saved members during the first attempt.
     const asksOwn = this.#hasTried && !this.hasServers && !this.#isRepointed
     this.#hasTried = true
@@ -171,9 +199,13 @@ export class Belonging {
 
   /** For an operator's `join`. Only with `move` does the agent leave servers that are running. */
   commandRules(move: boolean): JoinRules {
+    if (this.#enrolment && move)
+      throw badRequest(
+        'this host is enrolled; to move it, restart it with an invitation of the other cluster',
+      )
     const judge = (answers: readonly Meeting[]): void => {
       const sighting = leading(this.#sightingsIn(answers))
-      if (!sighting || this.hasData || (this.hasServers && !move)) return
+      if (!sighting || this.hasData || this.#enrolment || (this.hasServers && !move)) return
       if (sighting.cluster === this.clusterId) this.#change({ copy: undefined })
       else this.#enter(sighting, 'was named in a join command')
     }
@@ -244,7 +276,7 @@ export class Belonging {
     )
   }
 
-  #enter({ cluster, addresses }: Sighting, why: string): void {
+  #enter({ cluster, addresses }: Destination, why: string): void {
     const { file, log, isServer } = this.#parts
     const [pool, former, isAlive] = [this.#pool as Pool, this.#home?.cluster, this.hasServers]
     if (isAlive) pool.sayFarewell()

@@ -69,7 +69,8 @@ const noLongerAllowed = (index: number): Error =>
 /** The index of the bootstrap that an operator wants to repeat; 0 for the first. */
 async function allowedReset(context: AclContext): Promise<number> {
   const { state } = context.registry
-  const bootstrappedAt = state.access.bootstrappedAt || inheritedAt(state)
+  const bootstrappedAt =
+    state.access.bootstrappedAt || inheritedAt(state) || (context.acl.hasClusterKey ? 1 : 0)
   if (bootstrappedAt === 0) return 0
   const { resetFile } = context.acl
   const index = await resetFile.read()

@@ -1,4 +1,5 @@
 /** Refuses a change after which no token could manage ACLs. Only a reset of the bootstrap, on a server's disk, would repair that. */
+import { replicationAccessorId } from '../../../access/built-in.ts'
 import { findToken, policiesOf } from '../../../access/token-policies.ts'
 import type { Call } from '../../../api/call.ts'
 import { tokenOf } from '../../../api/rights.ts'
@@ -53,7 +54,10 @@ export function refuseLockout<K extends Kind>(
   const [manages, willManage] = [managesIn(access), managesIn(after(access, change))]
   // The caller nearly always keeps the right, so the other tokens are rarely read.
   const own = findToken(access, tokenOf(request), { hashOf: (text) => registry.hashOf(text), nowMs })
-  if (!own || willManage(own) || !manages(own) || access.all('tokens').run().value.some(willManage)) return
+  // No operator has the token with which servers replicate.
+  const isOthers = (token: TokenRecord): boolean =>
+    token.accessorId !== replicationAccessorId && willManage(token)
+  if (!own || willManage(own) || !manages(own) || access.all('tokens').run().value.some(isOthers)) return
   throw badRequest(
     `This change would take acl:write from token ${own.accessorId}, the last one that has it; first give another token the policy global-management`,
   )

@@ -1,5 +1,5 @@
 /** Endpoints for ACL policies, which are written in the primary datacenter. */
-import { builtInPolicies } from '../../../access/built-in.ts'
+import { builtInPolicies, hostsPolicyId, serversPolicyId } from '../../../access/built-in.ts'
 import { blockWarnings } from '../../../access/block-warnings.ts'
 import { hasPolicyNameSyntax } from '../../../access/policy-name.ts'
 import { readPolicy, type PolicySource } from '../../../access/read-policy.ts'
@@ -154,6 +154,8 @@ export const deletePolicy = inPrimary(async (context, { request, rest }) => {
   if (!policy) throw cannotDelete('policy')
   const builtIn = builtInPolicies.find(({ id }) => id === policy.id)
   if (builtIn) throw refusal(`Delete operation not permitted on the builtin ${builtIn.name} policy`)
+  if ([hostsPolicyId, serversPolicyId].includes(policy.id))
+    throw refusal(`The agents of this cluster need the policy ${policy.name}; change its rules instead`)
   refuseLockout(context, request, { kind: 'policies', id: policy.id })
   return remove(context, request, 'policies', policy.id)
 })

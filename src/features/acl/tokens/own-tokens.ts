@@ -8,7 +8,12 @@ import { failure } from '../../../base/failure.ts'
 import type { Logger } from '../../../base/logger.ts'
 import { isSameSecret } from '../../../base/tls/same-secret.ts'
 import type { Stop } from '../../../base/stop.ts'
-import { tokenPurposes, type AgentTokens, type TokenPurpose } from '../../../ports/agent-tokens.ts'
+import {
+  tokenPurposes,
+  type AgentTokens,
+  type IssuedTokens,
+  type TokenPurpose,
+} from '../../../ports/agent-tokens.ts'
 import type { AclConfig } from '../settings.ts'
 import { fileWrites } from '../../../base/files/write-queue.ts'
 import { readTokens, writeTokens, type ByPurpose } from './token-file.ts'
@@ -32,6 +37,7 @@ export class OwnTokens implements AgentTokens {
   readonly #file: string | undefined
   readonly #log: Logger
   #written: Promise<void> = Promise.resolve()
+  #issued: IssuedTokens | undefined
   readonly #listeners = new Set<() => void>()
 
   private constructor(configured: AclConfig['tokens'], file: string | undefined, log: Logger) {
@@ -56,8 +62,15 @@ export class OwnTokens implements AgentTokens {
 
   get(purpose: TokenPurpose): string {
     const secret = this.#set[purpose] ?? this.#configured[purpose]?.reveal()
+    if (secret) return secret
+    if (purpose === 'replication') return this.#issued?.replication ?? ''
     const other = standIn[purpose]
-    return secret || (other === undefined ? '' : this.get(other))
+    return other === undefined ? '' : this.#issued?.agent || this.get(other)
+  }
+
+  use(issued: IssuedTokens): void {
+    this.#issued = issued
+    issued.changes.add(() => this.#listeners.forEach((run) => run()))
   }
 
   isRecovery(secret: string): boolean {

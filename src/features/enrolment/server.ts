@@ -1,0 +1,16 @@
+/** The server part in a cluster without a key. With one, the assembly opens `server/open.ts` by name. */
+import { failure } from '../../base/failure.ts'
+import type { FeatureOnServer, ServerPorts } from '../feature.ts'
+import { enrolmentRoutes } from './routes.ts'
+
+const reason =
+  'this cluster has no cluster key, and so no invitations or enrolled hosts; to set one up, see "proconsul keygen -cluster" and docs/deploying.md'
+
+function refuse(): never {
+  throw failure('api.not-found', { reason })
+}
+
+export function open({ config }: ServerPorts): Promise<FeatureOnServer> | undefined {
+  if (config.enrolment.isSecured) return undefined
+  return Promise.resolve({ handlers: () => enrolmentRoutes.map((route) => [route, refuse]) })
+}

@@ -1,0 +1,85 @@
+/** The tokens that a server uses itself, and its two files: the operator's token, and the record of its keys. */
+import { operatorAccessorId, replicationAccessorId } from '../../../access/built-in.ts'
+import { Listeners } from '../../../base/listeners.ts'
+import type { Logger } from '../../../base/logger.ts'
+import type { IssuedTokens } from '../../../ports/agent-tokens.ts'
+import type { Registry } from '../../../ports/registry.ts'
+import { onChange } from '../../../server/leader/passes.ts'
+import { keyRecordFile, operatorTokenFile, saveSecret } from '../files.ts'
+import { securityTable } from '../tables.ts'
+import type { Ledger } from './ledger.ts'
+import type { ServerKeys } from './server-keys.ts'
+import { tokenIn } from './tokens.ts'
+
+interface SecretParts {
+  readonly keys: ServerKeys
+  readonly dataDir: string
+  readonly log: Logger
+}
+
+export class OwnSecrets implements IssuedTokens {
+  readonly changes = new Listeners()
+  readonly #parts: SecretParts
+  readonly #saved = new Map<string, string>()
+  #saving: Promise<void> = Promise.resolve()
+  #isStopped = false
+  #operator: string
+  agent = ''
+  replication: string
+
+  constructor(parts: SecretParts) {
+    this.#parts = parts
+    const { clusterKey } = parts.keys.inUse
+    this.#operator = clusterKey.token('operator')
+    this.replication = clusterKey.token('replication')
+  }
+
+  /** The record must be on disk before any data is. Without it, that would look like an open cluster's. */
+  open(): Promise<void> {
+    return this.#save()
+  }
+
+  follow(registry: Pick<Registry, 'state'>, ledger: Pick<Ledger, 'security'>): void {
+    const { keys, log } = this.#parts
+    const { state } = registry
+    const update = (): void => {
+      const row = ledger.security
+      const key = keys.authority(row?.clusterKey)?.clusterKey
+      const secretOf = (accessorId = ''): string | undefined => tokenIn(registry, accessorId)?.secretId
+      const before = [this.agent, this.replication].join()
+      this.agent = secretOf(row?.serverToken) ?? this.agent
+      // A secondary datacenter cannot replicate the next replication token with the last, so it derives it.
+      this.replication = key?.token('replication') ?? secretOf(replicationAccessorId) ?? this.replication
+      this.#operator = secretOf(operatorAccessorId) ?? this.#operator
+      if (before !== [this.agent, this.replication].join()) this.changes.notify()
+      this.#saving = this.#saving
+        .then(() => this.#save())
+        .catch((error: Error) => log.warn('could not save a file; check the disk', { error: error.message }))
+    }
+    onChange(
+      state,
+      [...state.table(securityTable).all().topics, ...state.access.all('tokens').topics],
+      update,
+    )
+    keys.changes.add(update)
+    update()
+  }
+
+  stop(): Promise<void> {
+    this.#isStopped = true
+    return this.#saving
+  }
+
+  async #save(): Promise<void> {
+    const { keys, dataDir } = this.#parts
+    const texts = {
+      [keyRecordFile(dataDir)]: JSON.stringify(keys.record),
+      [operatorTokenFile(dataDir)]: this.#operator,
+    }
+    for (const [file, text] of Object.entries(texts)) {
+      if (this.#isStopped || this.#saved.get(file) === text) continue
+      await saveSecret(file, `${text}\n`)
+      this.#saved.set(file, text)
+    }
+  }
+}

@@ -1,0 +1,110 @@
+/** The policies and tokens that a secured cluster creates for itself. Pure. */
+import {
+  hostsPolicyId,
+  managementPolicyId,
+  operatorAccessorId,
+  replicationAccessorId,
+  serversPolicyId,
+} from '../../../access/built-in.ts'
+import { tokenWithPolicies, withHashes } from '../../../access/new-token.ts'
+import { policyTemplate } from '../../../access/templates.ts'
+import type { Registry } from '../../../ports/registry.ts'
+import type { PolicyData, TokenData } from '../../../state/access.ts'
+import type { ClusterKey } from '../cluster-key.ts'
+import type { HostRow } from '../tables.ts'
+
+type Source = Pick<Registry, 'state' | 'datacenter' | 'hashOf' | 'newId' | 'nowMs'>
+
+/** Ends the accessor IDs of agents' tokens. A description would not tell them from an operator's copy. */
+const agentMark = 'e2701ed0e270'
+/** How long a replaced token still works, so that no request fails before its agent has the next. */
+const graceMs = 600_000
+
+export const isAgentToken = ({ accessorId }: TokenData): boolean => accessorId.endsWith(agentMark)
+
+export const tokenIn = ({ state }: Pick<Source, 'state'>, accessorId: string): TokenData | undefined =>
+  state.access.one('tokens', accessorId).run().value
+
+function agentToken(
+  source: Source,
+  chosen: Pick<TokenData, 'description' | 'policies' | 'nodeIdentities'>,
+): TokenData {
+  const ids = { accessorId: source.newId().slice(0, -agentMark.length) + agentMark, secretId: source.newId() }
+  const { hash: _, secretHash: _secret, ...token } = tokenWithPolicies({ ...ids, ...chosen }, source)
+  return withHashes({ ...token, ...chosen, isLocal: true }, source)
+}
+
+export const hostToken = (
+  source: Source,
+  { name, policies }: Pick<HostRow, 'name' | 'policies'>,
+): TokenData =>
+  agentToken(source, {
+    description: `Enrolled host ${name}`,
+    policies: [...new Set([hostsPolicyId, ...policies])],
+    nodeIdentities: [{ nodeName: name, datacenter: source.datacenter }],
+  })
+
+/** Includes one that was replaced, and has not expired yet. */
+export function tokensOfHost({ state }: Pick<Source, 'state'>, { name }: HostRow): string[] {
+  const isOwn = (token: TokenData): boolean =>
+    isAgentToken(token) && token.nodeIdentities[0]?.nodeName === name
+  return state.access
+    .all('tokens')
+    .run()
+    .value.filter(isOwn)
+    .map(({ accessorId }) => accessorId)
+}
+
+export const serverToken = (source: Source): TokenData =>
+  agentToken(source, {
+    description: 'Servers',
+    policies: [hostsPolicyId, serversPolicyId],
+    nodeIdentities: [],
+  })
+
+export const expiring = (token: TokenData, source: Source): TokenData => ({
+  ...token,
+  expiresAtMs: token.expiresAtMs ?? source.nowMs() + graceMs,
+})
+
+const derived = {
+  operator: { accessorId: operatorAccessorId, description: "The operator's token, from the cluster key" },
+  replication: {
+    accessorId: replicationAccessorId,
+    description: 'Replication to other datacenters, from the cluster key',
+  },
+} as const
+
+export const derivedToken = (purpose: keyof typeof derived, key: ClusterKey, source: Source): TokenData =>
+  tokenWithPolicies(
+    { ...derived[purpose], secretId: key.token(purpose), policies: [managementPolicyId] },
+    source,
+  )
+
+const policies = [
+  {
+    id: hostsPolicyId,
+    name: 'hosts',
+    description: 'What every agent may do, besides writing its own node',
+    rules: policyTemplate('builtin/dns')?.template ?? '',
+  },
+  {
+    id: serversPolicyId,
+    name: 'servers',
+    description: 'Lets the servers write their nodes',
+    rules: 'node_prefix "" {\n  policy = "write"\n}\n',
+  },
+]
+
+/** A restored backup may lack them, and may use their names. */
+export function missingPolicies(source: Source): PolicyData[] {
+  const { access } = source.state
+  return policies
+    .filter(({ id }) => !access.one('policies', id).run().value)
+    .map((policy) =>
+      access.named('policies', policy.name).run().value
+        ? { ...policy, name: `enrolled-${policy.name}` }
+        : policy,
+    )
+    .map((policy) => ({ ...policy, datacenters: [], hash: source.hashOf(JSON.stringify(policy)) }))
+}
