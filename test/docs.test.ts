@@ -23,7 +23,11 @@ const certificates = 'tls { defaults { ca_file = "/ca.pem" cert_file = "/cert.pe
 /** Either direction of the sync needs it. */
 const cluster = 'kubernetes { node = "k8s" }'
 
-test.each(examples.map((row) => asHcl(row)))('the example %s is accepted', (text) => {
+/** These files are read at once, so their examples are tested with the feature. */
+const namesSecret = (text: string): boolean => /^(cluster_key|invite)_file/.test(text)
+const exampleTexts = examples.map((row) => asHcl(row)).filter((text) => !namesSecret(text))
+
+test.each(exampleTexts)('the example %s is accepted', (text) => {
   const isForClients = text === 'auto_encrypt { tls = true }'
   const base = [`-server=${!isForClients}`, '-data-dir=/data', '-bind=10.0.0.4', '-client=127.0.0.1']
   const texts = [certificates, cluster, text].flatMap((hcl) => ['-hcl', hcl])

@@ -90,8 +90,8 @@ async function openSecured(
   parts: Omit<SecuredParts, 'dataDir'>,
   shutdown: Shutdown,
 ): Promise<Secured | undefined> {
-  const { enrolment, server, dataDir } = parts.config
-  if (!enrolment.isSecured || dataDir === undefined) return undefined
+  const { isSecured, server, dataDir } = parts.config
+  if (!isSecured || dataDir === undefined) return undefined
   const role = await (server
     ? import('../features/enrolment/server/open.ts')
     : import('../features/enrolment/host/open.ts'))

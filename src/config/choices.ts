@@ -30,6 +30,8 @@ export class Choices {
   readonly withoutEffect = new Set<string>()
   /** A file could not be read, so settings that seem to be missing may be in it. */
   isIncomplete = false
+  /** A cluster key or an invitation secures this agent. */
+  isSecured = false
   readonly #values = new Map<Setting, Value>()
   readonly #written = new Map<string, unknown>()
   readonly #files = new WeakMap<Block, string>()

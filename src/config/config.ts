@@ -13,8 +13,6 @@ export const hostReadingsKey = Symbol('host readings')
 /** The frozen result of defaults, files and flags. Features read their part with `settingsOf`. */
 export interface AgentConfig extends Resolved<typeof coreSettings> {
   readonly acl: AccessConfig
-  /** `isSecured`: by a cluster key or an invitation. The feature declares these settings. */
-  readonly enrolment: { readonly isSecured: boolean }
   readonly [schemaKey]: Schema
   readonly [hostReadingsKey]: readonly HostReading[]
 }
@@ -43,4 +41,4 @@ interface AccessConfig {
 }
 
 /** The sections that the handlers of the replicated registry read. */
-export type ApiConfig = Pick<AgentConfig, keyof typeof apiSettings | 'limits' | 'coordinates' | 'enrolment'>
+export type ApiConfig = Pick<AgentConfig, keyof typeof apiSettings | 'limits' | 'coordinates' | 'isSecured'>

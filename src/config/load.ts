@@ -128,12 +128,11 @@ function load({ argv, schema, pipes }: Sources, host: Host, running?: AgentConfi
   const resolver = new Resolver(choices, { dev, host })
   const asWritten = resolveConfig(resolver)
   const config = running && problems.length === 0 ? resolveForRunning(running, resolver) : asWritten
-  if (dev && asWritten.enrolment.isSecured)
+  if (dev && asWritten.isSecured)
     problems.push(
       '-dev keeps nothing on disk, which a cluster key needs; use -server -bootstrap -data-dir=FOLDER',
     )
-  if (!asWritten.gossip.encryptKey && !asWritten.enrolment.isSecured)
-    problems.push(...missingKeyProblems(variables))
+  if (!asWritten.gossip.encryptKey && !asWritten.isSecured) problems.push(...missingKeyProblems(variables))
   if (withoutEffect.size > 0)
     warnings.push(`these settings have no effect in this version: ${[...withoutEffect].join(', ')}`)
   return {

@@ -11,7 +11,7 @@ export interface PortSecurity {
 }
 
 export function describeServerPort(config: AgentConfig): PortSecurity {
-  if (config.enrolment.isSecured)
+  if (config.isSecured)
     return { summary: 'encrypted, for servers with the cluster key and enrolled hosts', advice: undefined }
   const { summary, advice } = securityOf(config)
   const isPlainRefused = config.tls.internalRpc.verifyIncoming

@@ -14,7 +14,7 @@ import { listenerSettings } from './listeners.ts'
 import { logSettings } from './log.ts'
 import { nodeSettings, processSettings } from './node.ts'
 import { raftSettings } from './raft.ts'
-import { settingsIn, type Section, type Setting } from './setting.ts'
+import { rule, settingsIn, type Section, type Setting } from './setting.ts'
 import { telemetrySettings } from './telemetry.ts'
 import { tlsSettings } from './tls-settings.ts'
 import { wan } from './wan.ts'
@@ -26,6 +26,7 @@ export const coreSettings = {
   ...joinSettings,
   wan,
   ...leaveSettings,
+  isSecured: rule({}, (_, { choices }) => choices.isSecured),
   gossip: gossipSettings,
   coordinates,
   dns: dnsSettings,

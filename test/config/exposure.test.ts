@@ -40,7 +40,7 @@ test.each<[object, RegExp]>([
     { tls: { defaults: { ...pair, tls_min_version: 'TLSv1_1' } } },
     /^tls_min_version allows .* no longer secure/,
   ],
-  [{ server: true }, /^the server port 8300 is open to everyone, not encrypted: set encrypt/],
+  [{ server: true }, /^the server port 8300 is open to everyone, not encrypted: .*keygen -cluster/],
 ])('%j is dangerous', (content, warning) => {
   expect(warningsFor(content)).toEqual([expect.stringMatching(warning)])
 })

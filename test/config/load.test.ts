@@ -64,6 +64,7 @@ describe('defaults', () => {
         wan: undefined,
         gossip: expect.objectContaining({ encryptKey: undefined, encryptVerifyIncoming: true }),
         coordinates: true,
+        isSecured: false,
         taggedAddresses: {},
         clientHosts: ['127.0.0.1'],
         http: {

@@ -23,7 +23,7 @@ function describe(gossip: object, internalRpc: object = {}, allowTls = false, co
 
 test('shows who can use the server port, and how to improve security', () => {
   const encryptKey = new Secret('key')
-  expect(describe({})).toMatch(/^open to everyone, not encrypted; set encrypt/)
+  expect(describe({})).toMatch(/^open to everyone, not encrypted; secure a new cluster/)
   expect(describe({ encryptKey })).toMatch(
     /^encrypted, for agents with the gossip key; any host with the gossip/,
   )

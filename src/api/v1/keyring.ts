@@ -36,7 +36,7 @@ const methods = { list: 'GET', install: 'POST', use: 'PUT', remove: 'DELETE' } a
 /** Any server can handle this. Consul sends no body after a change; we report how many members applied it. */
 export function keyring(kind: KeyTask['kind']): (context: RegistryContext, call: Call) => Promise<ApiReply> {
   return async (context, { query, request }) => {
-    if (kind !== 'list' && context.settings.enrolment.isSecured) throw badRequest(managedKeysRefusal)
+    if (kind !== 'list' && context.settings.isSecured) throw badRequest(managedKeysRefusal)
     const key = kind === 'list' ? '' : decodeBody(request.body, readKey).Key
     const task = { kind, key, relayFactor: relayFactorOf(query) }
     const localOnly = localOnlyOf(query, kind)

@@ -77,8 +77,8 @@ function describeDns({ port, hosts, domain }: AgentConfig['dns']): string {
   return `${hosts.map((host) => formatAddress({ host, port })).join(', ')} (.${domain})`
 }
 
-function encryptionOf({ gossip, dataDir, enrolment }: AgentConfig): string {
-  if (gossip.encryptKey || enrolment.isSecured) return 'encrypted'
+function encryptionOf({ gossip, dataDir, isSecured }: AgentConfig): string {
+  if (gossip.encryptKey || isSecured) return 'encrypted'
   const mayHaveRing = dataDir !== undefined && gossip.keepKeyring
   return mayHaveRing ? 'not encrypted, unless the data directory has a keyring' : 'not encrypted'
 }

@@ -4,10 +4,10 @@ import { join } from 'node:path'
 import type { AclSettings, ResetFile } from '../../ports/acl.ts'
 import type { ConfigWithAcl } from './settings.ts'
 
-type Config = Pick<ConfigWithAcl, 'acl' | 'primaryDatacenter' | 'nodeName' | 'dataDir' | 'enrolment'>
+type Config = Pick<ConfigWithAcl, 'acl' | 'primaryDatacenter' | 'nodeName' | 'dataDir' | 'isSecured'>
 
 export function aclSettings(
-  { acl, primaryDatacenter, nodeName, dataDir, enrolment }: Config,
+  { acl, primaryDatacenter, nodeName, dataDir, isSecured }: Config,
   { usage, replication }: Pick<AclSettings, 'usage' | 'replication'>,
 ): AclSettings {
   const { replicatesTokens, defaultPolicy, downPolicy } = acl
@@ -19,7 +19,7 @@ export function aclSettings(
     downPolicy,
     usage,
     replication,
-    hasClusterKey: enrolment.isSecured,
+    hasClusterKey: isSecured,
     resetFile: dataDir === undefined ? noFile : resetFileIn(dataDir),
   }
 }

@@ -6,11 +6,9 @@ import { enrolmentRoutes } from './routes.ts'
 const reason =
   'this cluster has no cluster key, and so no invitations or enrolled hosts; to set one up, see "proconsul keygen -cluster" and docs/deploying.md'
 
-function refuse(): never {
-  throw failure('api.not-found', { reason })
-}
+const refuse = (): Promise<never> => Promise.reject(failure('api.not-found', { reason }))
 
 export function open({ config }: ServerPorts): Promise<FeatureOnServer> | undefined {
-  if (config.enrolment.isSecured) return undefined
+  if (config.isSecured) return undefined
   return Promise.resolve({ handlers: () => enrolmentRoutes.map((route) => [route, refuse]) })
 }

@@ -44,7 +44,6 @@ export const enrolmentSettings = featureSettings({
   name: 'enrolment',
   title: 'A secured cluster',
   fields: {
-    isSecured: rule({}, (_, { choices }) => secretsOf.has(choices)),
     clusterKeys: rule({ keyFile }, (_, { choices }) => secretsOf.get(choices)?.clusterKeys ?? []),
     invitation: rule({ inviteFile }, (_, { choices }) => secretsOf.get(choices)?.invitation),
   },
@@ -53,6 +52,7 @@ export const enrolmentSettings = featureSettings({
       const secrets = (given(choices, 'server') ? serverSecrets : hostSecrets)(choices, variables)
       if (!secrets) return
       secretsOf.set(choices, secrets)
+      choices.isSecured = true
       secure(choices)
     } catch (error) {
       choices.problems.push((error as Error).message)

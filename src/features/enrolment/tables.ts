@@ -4,15 +4,10 @@ import { level11 } from '../../base/format-level.ts'
 import { field, record, stamps } from '../../records/record.ts'
 import { choice, count, flag, list, text, texts, time, type TypeOf } from '../../records/types.ts'
 import { accessTables } from '../../state/access-reader.ts'
-import type { ChangeAccessCommand } from '../../state/access.ts'
-import type { Stamped } from '../../state/records.ts'
-import {
-  table,
-  type CommandDeclaration,
-  type Table,
-  type TableRef,
-  type Unstamped,
-} from '../../state/schema/table.ts'
+import type { ChangeAccessCommand, PolicyData, TokenData } from '../../state/access.ts'
+import type { RowReader } from '../../state/schema/rows.ts'
+import { table } from '../../state/schema/table.ts'
+import type { CommandDeclaration, Table, TableRef, Unstamped } from '../../state/schema/table.ts'
 import { foldCase } from '../../state/topics.ts'
 import { changeAccess } from '../acl/commands.ts'
 
@@ -75,16 +70,14 @@ export type Security = TypeOf<typeof security>
 export type InvitationRow = TypeOf<typeof invitation>
 export type HostRow = TypeOf<typeof host>
 
-interface RowChanges<Row> {
-  readonly put?: readonly Unstamped<Row>[]
-  readonly remove?: readonly string[]
-}
-
+/** Records to add or replace, in this order, after the removals. */
 export interface Change {
   readonly security?: Unstamped<Security>
-  readonly invitations?: RowChanges<InvitationRow>
-  readonly hosts?: RowChanges<HostRow>
-  readonly access?: Pick<ChangeAccessCommand, 'set' | 'remove'>
+  readonly invitations?: readonly Unstamped<InvitationRow>[]
+  readonly hosts?: readonly Unstamped<HostRow>[]
+  readonly tokens?: readonly TokenData[]
+  readonly policies?: readonly PolicyData[]
+  readonly remove?: Readonly<Partial<Record<'invitations' | 'hosts' | 'tokens', readonly string[]>>>
   /** It counts as the bootstrap of ACLs. */
   readonly bootstraps?: boolean
 }
@@ -101,12 +94,9 @@ declare module '../../state/commands/command.ts' {
   }
 }
 
-const accessOf = ({ access }: Change): ChangeAccessCommand => ({
-  type: 'change-access',
-  set: {},
-  remove: {},
-  ...access,
-})
+function accessOf({ tokens = [], policies = [], remove }: Change): ChangeAccessCommand {
+  return { type: 'change-access', set: { tokens, policies }, remove: { tokens: remove?.tokens ?? [] } }
+}
 
 const changeEnrolment: CommandDeclaration<ChangeEnrolmentCommand> = {
   type: 'change-enrolment',
@@ -120,30 +110,21 @@ const changeEnrolment: CommandDeclaration<ChangeEnrolmentCommand> = {
     if ('refused' in result) return result
     if (command.bootstraps) state.rows(accessTables.tokens).mark = index
     state.rows(securityTable).put(after, index)
-    for (const [ref, { put = [], remove = [] } = {}] of changesIn(command)) {
-      for (const key of remove) state.rows(ref).delete(key, index)
-      for (const row of put) state.rows(ref).put(row, index)
-    }
+    const [invitations, hosts] = [state.rows(invitationTable), state.rows(hostTable)]
+    for (const id of command.remove?.invitations ?? []) invitations.delete(id, index)
+    for (const key of command.remove?.hosts ?? []) hosts.delete(key, index)
+    for (const row of command.invitations ?? []) invitations.put(row, index)
+    for (const row of command.hosts ?? []) hosts.put(row, index)
     return result
   },
-  growth: (command, state) =>
-    // At the quota, a host must still be removed, and a key replaced.
-    command.invitations?.put?.some(({ id }) => !state.rows(invitationTable).get(id)) ||
-    command.hosts?.put?.some(({ key }) => !state.rows(hostTable).get(key))
-      ? changesIn(command).reduce(
-          (sum, [ref, { put = [], remove = [] } = {}]) => sum + state.rows(ref).growth(put, remove),
-          changeAccess.growth(accessOf(command), state),
-        )
-      : 0,
+  // Only new hosts count. At the quota, one must still be removed, and a key replaced.
+  growth(command, state) {
+    const added = command.hosts?.filter(({ key }) => !state.rows(hostTable).get(key)) ?? []
+    return (
+      added.length && state.rows(hostTable).growth(added, []) + changeAccess.growth(accessOf(command), state)
+    )
+  },
 }
-
-const changesIn = ({
-  invitations,
-  hosts,
-}: Change): (readonly [TableRef, RowChanges<Stamped> | undefined])[] => [
-  [invitationTable, invitations],
-  [hostTable, hosts],
-]
 
 const common = {
   command: [changeEnrolment],
@@ -186,11 +167,9 @@ export const invitationTable: Table<InvitationRow, never, never> = table<Invitat
   decodedAs: 'Invitation',
 })
 
-export const hostTable: Table<HostRow, 'name' | 'nodeId', 'removed'> = table<
-  HostRow,
-  'name' | 'nodeId',
-  'removed'
->({
+export type Hosts = RowReader<HostRow, 'name' | 'nodeId', 'removed'>
+
+export const hostTable: Table<HostRow, 'name' | 'nodeId', 'removed'> = table<HostRow, 'name' | 'nodeId', 'removed'>({
   ...common,
   name: 'enrolled host',
   record: host,

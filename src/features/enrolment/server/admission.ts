@@ -1,9 +1,8 @@
 /** Whether a host may enrol or renew. Pure. */
-import type { RowReader } from '../../../state/schema/rows.ts'
 import type { Unstamped } from '../../../state/schema/table.ts'
 import { foldCase } from '../../../state/topics.ts'
 import type { Application, Declined } from '../exchange.ts'
-import type { HostRow, InvitationRow } from '../tables.ts'
+import type { HostRow, Hosts, InvitationRow } from '../tables.ts'
 
 /** What the caller has proven. */
 export interface Applicant extends Pick<Application, 'name' | 'nodeId'> {
@@ -14,11 +13,13 @@ export interface Applicant extends Pick<Application, 'name' | 'nodeId'> {
   readonly former: InvitationRow | undefined
 }
 
+/** What else has a name. The leader is about to take a `former agent` out of the catalog. */
+export type Holder = 'server' | 'node' | 'former agent' | undefined
+
 export interface Surroundings {
-  readonly hosts: Pick<RowReader<HostRow, 'name' | 'nodeId', 'removed'>, 'get' | 'find' | 'where'>
+  readonly hosts: Pick<Hosts, 'get' | 'find' | 'where'>
   readonly nowMs: number
-  /** What else has this name. The leader is about to take a `former agent` out of the catalog. */
-  holderOf(name: string): 'server' | 'node' | 'former agent' | undefined
+  holder(): Holder
   isGone(host: HostRow): boolean
 }
 
@@ -27,81 +28,78 @@ export type Verdict =
   | { readonly kind: 'known'; readonly host: HostRow }
   | {
       readonly kind: 'admit'
+      readonly host: Omit<Unstamped<HostRow>, 'token' | 'clusterKey'>
       readonly invitation: InvitationRow
       readonly consumes: boolean
       readonly replaces: HostRow | undefined
     }
 
-export function statusOf(
-  invitation: Unstamped<InvitationRow>,
-  nowMs: number,
-): 'valid' | 'expired' | 'used-up' | 'revoked' {
+type Status = 'valid' | 'expired' | 'used-up' | 'revoked'
+
+export function statusOf(invitation: Unstamped<InvitationRow>, nowMs: number): Status {
   const { isRevoked, uses, used, expiresAt = Infinity } = invitation
   if (isRevoked) return 'revoked'
   if (uses > 0 && used >= uses) return 'used-up'
   return expiresAt <= nowMs ? 'expired' : 'valid'
 }
 
-const createAnother = 'create another with "proconsul invite create"'
-const refused = (reason: string): Declined => ({ kind: 'refused', reason })
+const another = 'create another with "proconsul invite create"'
+
+export const refused = (reason: string): Declined => ({ kind: 'refused', reason })
+export const later = (reason: string): Declined => ({ kind: 'later', reason })
+
+/** Its forgotten hosts can return, also after it has expired. */
+export const takesReturns = (invitation: InvitationRow | undefined): boolean =>
+  !!invitation?.isEphemeral && !invitation.isRevoked
 
 export function judge(applicant: Applicant, around: Surroundings): Verdict {
   const { name, nodeId, former, invitation } = applicant
   const host = around.hosts.get(applicant.key)
   if (host?.removedAt) return { kind: 'removed', reason: `${host.name} was removed from the cluster` }
-  if (host)
-    return host.name === name && host.nodeId === nodeId
-      ? { kind: 'known', host }
-      : refused(
-          `this host's key is enrolled as ${host.name}, node ID ${host.nodeId}; empty its data directory, and enrol again`,
-        )
-  if (former?.isEphemeral && !former.isRevoked)
-    return judgeName(applicant, { invitation: former, consumes: false }, around)
-  if (!invitation)
-    return {
-      kind: 'unknown',
-      reason: `the servers know neither this host nor its invitation; ${createAnother}`,
-    }
+  if (host?.name === name && host.nodeId === nodeId) return { kind: 'known', host }
+  if (host) return refused(`its key is enrolled as ${host.name}, ID ${host.nodeId}; empty its data directory`)
+  if (former && takesReturns(former)) return judgeName(applicant, former, around)
+  if (!invitation) return { kind: 'unknown', reason: `neither it nor its invitation is known; ${another}` }
   const { id, node, nodePrefix } = invitation
   const status = statusOf(invitation, around.nowMs)
-  if (status !== 'valid') return refused(`invitation ${id} is ${status.replace('-', ' ')}; ${createAnother}`)
+  if (status !== 'valid') return refused(`invitation ${id} is ${status.replace('-', ' ')}; ${another}`)
   if (node ? foldCase(node) !== foldCase(name) : !foldCase(name).startsWith(foldCase(nodePrefix)))
     return refused(
-      `invitation ${id} is for ${node || `${nodePrefix}…`}, not for ${name}; set -node, or ${createAnother}`,
+      `invitation ${id} is for ${node || `${nodePrefix}…`}, not ${name}; set -node, or ${another}`,
     )
   // A service manager restarts a removed agent at once, with the same settings.
-  if (
-    around.hosts
-      .where('removed', foldCase(name))
-      .some((each) => each.nodeId === nodeId && each.invitation === id)
-  )
-    return refused(`${name} was removed, and cannot return with invitation ${id}; ${createAnother}`)
-  return judgeName(applicant, { invitation, consumes: true }, around)
+  const removed = around.hosts.where('removed', foldCase(name))
+  if (removed.some((each) => each.nodeId === nodeId && each.invitation === id))
+    return refused(`${name} was removed, and cannot return with invitation ${id}; ${another}`)
+  return judgeName({ ...applicant, former: undefined }, invitation, around)
 }
 
 function judgeName(
-  { name, nodeId }: Applicant,
-  right: { readonly invitation: InvitationRow; readonly consumes: boolean },
+  { key, name, nodeId, former }: Applicant,
+  invitation: InvitationRow,
   around: Surroundings,
 ): Verdict {
-  const { invitation } = right
+  const { id, isEphemeral, policies } = invitation
   const [replaces, twin] = [around.hosts.find('name', foldCase(name)), around.hosts.find('nodeId', nodeId)]
-  const holder = around.holderOf(name)
+  const [holder, consumes] = [around.holder(), !former]
   if (holder === 'server') return refused(`${name} is the name of a server; choose another with -node`)
   if (twin && twin !== replaces)
     return refused(
-      `${twin.name} has the same node ID, ${nodeId}; delete node-id in this host's data directory, or run "proconsul host remove ${twin.name}"`,
+      `${twin.name} has its node ID; delete its file node-id, or run "proconsul host remove ${twin.name}"`,
     )
-  const admit: Verdict = { kind: 'admit', ...right, replaces }
-  if ((invitation.node && right.consumes) || (!replaces && !holder)) return admit
-  if (replaces?.invitation === invitation.id && invitation.isEphemeral)
-    return around.isGone(replaces)
-      ? admit
-      : { kind: 'later', reason: `another host named ${name} is still alive` }
-  if (!replaces && holder === 'former agent')
-    return { kind: 'later', reason: `the catalog still has a former node named ${name}` }
+  const origin = { invitation: id, enrolledAt: around.nowMs, isEphemeral, policies, removedAt: undefined }
+  const admit: Verdict = {
+    kind: 'admit',
+    host: { key, name, nodeId, ...origin },
+    invitation,
+    consumes,
+    replaces,
+  }
+  if ((invitation.node && consumes) || (!replaces && !holder)) return admit
+  if (replaces?.invitation === id && isEphemeral)
+    return around.isGone(replaces) ? admit : later(`another host named ${name} is still alive`)
+  if (!replaces && holder === 'former agent') return later(`the catalog still has a node named ${name}`)
   const free = replaces ? `run "proconsul host remove ${name}"` : 'deregister that node'
-  return refused(
-    `the name ${name} is taken; choose another with -node, ${free}, or replace it with "proconsul invite create -node=${name}"`,
-  )
+  const replace = `replace it with "proconsul invite create -node=${name}"`
+  return refused(`the name ${name} is taken; choose another with -node, ${free}, or ${replace}`)
 }

@@ -2,7 +2,6 @@
 import type { X509Certificate } from 'node:crypto'
 import type { TLSSocket } from 'node:tls'
 import { Listeners } from '../../../base/listeners.ts'
-import type { Stop } from '../../../base/stop.ts'
 import { clientAuthorityName, fingerprintOf } from '../../../rpc/agent-name.ts'
 import type { GuestList } from '../../../rpc/credentials.ts'
 import type { Ledger } from './ledger.ts'
@@ -11,24 +10,12 @@ import type { ServerKeys } from './server-keys.ts'
 export class Guests implements GuestList {
   readonly changes = new Listeners()
   readonly #keys: Pick<ServerKeys, 'authorities'>
-  #ledger: Pick<Ledger, 'hosts'> | undefined
-  #entrance = (socket: TLSSocket): void => void socket.destroy()
+  /** Both are set when the server has opened its state and its gossip pool. */
+  ledger: Pick<Ledger, 'hosts'> | undefined
+  admitNewcomer = (socket: TLSSocket): void => void socket.destroy()
 
   constructor(keys: Pick<ServerKeys, 'authorities'>) {
     this.#keys = keys
-  }
-
-  follow(ledger: Pick<Ledger, 'hosts'>, onHostsChange: (run: () => void) => Stop): void {
-    this.#ledger = ledger
-    onHostsChange(() => this.changes.notify())
-  }
-
-  serve(entrance: (socket: TLSSocket) => void): void {
-    this.#entrance = entrance
-  }
-
-  admitNewcomer(socket: TLSSocket): void {
-    this.#entrance(socket)
   }
 
   checkOf(certificate: X509Certificate, isVerified: boolean): () => string | undefined {
@@ -53,7 +40,7 @@ export class Guests implements GuestList {
     const { subject, issuer } = certificate.toLegacyObject()
     const name = issuer?.CN === clientAuthorityName ? subject?.CN : undefined
     return () => {
-      const host = this.#ledger?.hosts.get(key)
+      const host = this.ledger?.hosts.get(key)
       if (!host || host.name !== name)
         return 'it is neither an enrolled host, nor a server with our cluster key'
       return host.removedAt ? `it is the removed host ${host.name}` : undefined

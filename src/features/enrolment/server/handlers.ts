@@ -6,33 +6,25 @@ import { checkOptions, freshness, type RegistryContext } from '../../../api/read
 import { jsonReply } from '../../../api/replies.ts'
 import { badRequest, failure } from '../../../base/failure.ts'
 import { compareText } from '../../../base/order.ts'
-import type { GossipPool } from '../../../gossip/index.ts'
 import type { ApiReply } from '../../../ports/request.ts'
 import * as decode from '../../../records/decode.ts'
 import { time } from '../../../records/types.ts'
 import type { Unstamped } from '../../../state/schema/table.ts'
 import { foldCase } from '../../../state/topics.ts'
-import { formatInvitation, type Place } from '../invitation.ts'
+import { formatInvitation } from '../invitation.ts'
 import { renewQuery } from '../secured.ts'
-import type { Change, HostRow, InvitationRow, Security } from '../tables.ts'
+import type { Change, HostRow, InvitationRow } from '../tables.ts'
 import { statusOf } from './admission.ts'
-import { groupMembers } from './entrance.ts'
 import { saltedKey } from './keeper.ts'
-import type { Ledger } from './ledger.ts'
-import { memberOf } from './listed-members.ts'
-import type { Reports } from './reports.ts'
+import { groupMembers, memberOf } from './listed-members.ts'
+import type { Parts } from './parts.ts'
+import { askAllServers, type Report } from './reports.ts'
 import { newestKeyOf, stageOf, withNewGossipKey } from './rotation.ts'
-import type { ServerKeys } from './server-keys.ts'
 import { endOf } from './sweeper.ts'
-import { tokensOfHost } from './tokens.ts'
+import { agentTokens } from './tokens.ts'
 
-export interface EnrolmentContext extends RegistryContext {
-  readonly ledger: Ledger
-  readonly keys: ServerKeys
-  readonly reports: Pick<Reports, 'ofAll'>
-  readonly pool: Promise<GossipPool>
-  readonly place: Place
-}
+export type EnrolmentContext = RegistryContext & Parts
+type Context = EnrolmentContext
 
 const invitationsMax = 1_000
 const defaultTtlMs = 3_600_000
@@ -50,25 +42,17 @@ const invitationBody = decode.object({
   Policies: decode.list(decode.text),
 })
 
-function founded({ ledger }: EnrolmentContext): Security {
-  if (ledger.security) return ledger.security
-  throw failure('api.busy', { reason: 'the cluster is still being founded' })
-}
-
 /** These answers also depend on gossip and the time, so they do not block. */
-async function current(context: EnrolmentContext, call: Call, answer: () => unknown): Promise<ApiReply> {
+async function current(context: Context, call: Call, answer: () => unknown): Promise<ApiReply> {
   const { registry } = context
   checkOptions(context, call)
   await registry.readBarrier(call.query.has('stale') ? 'stale' : 'default')
-  return jsonReply(await answer(), 200, freshness(registry, founded(context).modifyIndex))
+  return jsonReply(await answer(), 200, freshness(registry, context.ledger.founded.modifyIndex))
 }
 
-const written = (body: unknown, appliedIndex: number | undefined): ApiReply => ({
-  ...jsonReply(body),
-  appliedIndex,
-})
+const written = (body: unknown, appliedIndex?: number): ApiReply => ({ ...jsonReply(body), appliedIndex })
 
-function invitationJson({ registry }: EnrolmentContext, row: Unstamped<InvitationRow>): object {
+function invitationJson({ registry }: Context, row: Unstamped<InvitationRow>): object {
   return {
     ID: row.id,
     Status: statusOf(row, registry.nowMs()),
@@ -83,24 +67,24 @@ function invitationJson({ registry }: EnrolmentContext, row: Unstamped<Invitatio
   }
 }
 
-export function listInvitations(context: EnrolmentContext, call: Call): Promise<ApiReply> {
+export function listInvitations(context: Context, call: Call): Promise<ApiReply> {
   const oldestFirst = (): InvitationRow[] =>
     context.ledger.invitations.all().toSorted((a, b) => a.createIndex - b.createIndex)
   return current(context, call, () => oldestFirst().map((row) => invitationJson(context, row)))
 }
 
-export async function createInvitation(context: EnrolmentContext, { request }: Call): Promise<ApiReply> {
-  const { registry, ledger, keys, place } = context
+export async function createInvitation(context: Context, { request }: Call): Promise<ApiReply> {
+  const { registry, ledger, keys, config } = context
   const [id, secret] = [randomBytes(4).toString('hex'), randomBytes(32).toString('base64url')]
   const row = { ...termsIn(context, request.body), id, secretHash: registry.hashOf(secret) }
-  const members = groupMembers(registry, await context.pool).filter(({ status }) => status === 'alive')
+  const members = groupMembers(context).filter(({ status }) => status === 'alive')
   const index = await ledger.change(() => {
-    founded(context)
     if (ledger.invitations.get(id)) throw failure('api.busy', { reason: `the ID ${id} is in use` })
-    return { invitations: { put: [row], remove: roomFor(ledger.invitations.all(), registry.nowMs()) } }
+    return { security: ledger.founded, invitations: [row], remove: { invitations: roomFor(context) } }
   })
   const text = formatInvitation({
-    ...place,
+    datacenter: config.datacenter,
+    domain: config.dns.domain,
     id,
     secret,
     cluster: registry.state.metadata('cluster-id') ?? '',
@@ -110,10 +94,7 @@ export async function createInvitation(context: EnrolmentContext, { request }: C
   return written({ ...invitationJson(context, row), Secret: text }, index)
 }
 
-function termsIn(
-  { registry }: EnrolmentContext,
-  bytes: Buffer,
-): Omit<Unstamped<InvitationRow>, 'id' | 'secretHash'> {
+function termsIn({ registry }: Context, bytes: Buffer): Omit<Unstamped<InvitationRow>, 'id' | 'secretHash'> {
   const body = decode.decodeBody(bytes.length > 0 ? bytes : Buffer.from('{}'), invitationBody)
   const { Uses, Unlimited, TTL, Permanent, Node, NodePrefix, Policies } = body
   if (Unlimited && Uses > 0) throw badRequest(`Uses is ${Uses}, but Unlimited is set; give one of them`)
@@ -148,34 +129,32 @@ function termsIn(
 }
 
 /** The invitation that has to go for a new one. */
-function roomFor(all: readonly InvitationRow[], nowMs: number): string[] {
+function roomFor({ ledger, registry }: Context): string[] {
+  const all = ledger.invitations.all()
   if (all.length < invitationsMax) return []
   const oldest = all.reduce((a, b) => (endOf(b) < endOf(a) ? b : a))
-  if (endOf(oldest) <= nowMs) return [oldest.id]
+  if (endOf(oldest) <= registry.nowMs()) return [oldest.id]
   throw badRequest(`there are ${invitationsMax} invitations in use; end one with "proconsul invite revoke"`)
 }
 
-function revocation({ registry }: EnrolmentContext, row: InvitationRow | undefined): Change {
-  return {
-    invitations: {
-      put: row && !row.isRevoked ? [{ ...row, isRevoked: true, closedAt: registry.nowMs() }] : [],
-    },
-  }
+function revocation({ registry }: Context, row: InvitationRow | undefined): Change {
+  return row && !row.isRevoked
+    ? { invitations: [{ ...row, isRevoked: true, closedAt: registry.nowMs() }] }
+    : {}
 }
 
-export async function revokeInvitation(context: EnrolmentContext, { rest }: Call): Promise<ApiReply> {
+export async function revokeInvitation(context: Context, { rest }: Call): Promise<ApiReply> {
   const index = await context.ledger.change(() => {
     const row = context.ledger.invitations.get(rest.toLowerCase())
     if (row) return revocation(context, row)
     // The ID may be a whole invitation, which must not reach a log.
-    throw failure('api.not-found', {
-      reason: `there is no invitation ${JSON.stringify(rest.slice(0, 8))}; see "proconsul invite list"`,
-    })
+    const reason = `there is no invitation ${JSON.stringify(rest.slice(0, 8))}; see "proconsul invite list"`
+    throw failure('api.not-found', { reason })
   })
   return written(true, index)
 }
 
-function hostJson(host: HostRow, pool: GossipPool): object {
+function hostJson({ pool }: Context, host: HostRow): object {
   const status = memberOf(host, pool)?.status ?? 'unknown'
   return {
     Name: host.name,
@@ -188,85 +167,62 @@ function hostJson(host: HostRow, pool: GossipPool): object {
   }
 }
 
-export async function listHosts(context: EnrolmentContext, call: Call): Promise<ApiReply> {
-  const pool = await context.pool
-  const enrolled = (): HostRow[] => context.ledger.hosts.all().filter(({ removedAt }) => !removedAt)
-  return current(context, call, () =>
-    enrolled()
-      .toSorted((a, b) => compareText(a.name, b.name))
-      .map((host) => hostJson(host, pool)),
-  )
+export function listHosts(context: Context, call: Call): Promise<ApiReply> {
+  return current(context, call, () => {
+    const enrolled = context.ledger.hosts.all().filter(({ removedAt }) => !removedAt)
+    return enrolled.toSorted((a, b) => compareText(a.name, b.name)).map((host) => hostJson(context, host))
+  })
 }
 
-export async function readHost(context: EnrolmentContext, call: Call): Promise<ApiReply> {
-  const pool = await context.pool
-  return current(context, call, () =>
-    hostJson(context.ledger.hostNamed(call.rest) ?? noHost(call.rest), pool),
-  )
-}
+export const readHost = (context: Context, call: Call): Promise<ApiReply> =>
+  current(context, call, () => hostJson(context, context.ledger.hostNamed(call.rest) ?? noHost(call.rest)))
 
 function noHost(name: string): never {
   const forgotten = 'a forgotten ephemeral host can return until its invitation is revoked'
-  throw failure('api.not-found', {
-    reason: `no host ${JSON.stringify(name)} is enrolled; see "proconsul host list" (${forgotten})`,
-  })
+  const reason = `no host ${JSON.stringify(name)} is enrolled; see "proconsul host list" (${forgotten})`
+  throw failure('api.not-found', { reason })
 }
 
-export async function removeHost(context: EnrolmentContext, { rest: name, query }: Call): Promise<ApiReply> {
-  const { registry, ledger, log } = context
+export async function removeHost(context: Context, { rest: name, query }: Call): Promise<ApiReply> {
+  const { registry, ledger, pool, log } = context
   const isStolen = query.has('stolen') && query.first('stolen') !== 'false'
-  const find = (): HostRow => {
-    const removed = isStolen ? ledger.hosts.where('removed', foldCase(name)) : []
-    return (
-      ledger.hostNamed(name) ?? removed.toSorted((a, b) => b.modifyIndex - a.modifyIndex)[0] ?? noHost(name)
-    )
-  }
-  let host = undefined as HostRow | undefined
+  let host!: HostRow
   const index = await ledger.change(() => {
-    host = find()
-    const row = founded(context)
-    const newest = newestKeyOf(row)
-    return {
-      hosts: { put: [{ ...host, removedAt: host.removedAt ?? registry.nowMs() }] },
-      access: { set: {}, remove: { tokens: tokensOfHost(registry, host) } },
-      ...(isStolen && {
-        ...revocation(context, ledger.invitations.get(host.invitation)),
-        security: withNewGossipKey(row, saltedKey(newest)),
-      }),
-    }
+    const removed = isStolen ? ledger.hosts.where('removed', foldCase(name)) : []
+    host =
+      ledger.hostNamed(name) ?? removed.toSorted((a, b) => b.modifyIndex - a.modifyIndex)[0] ?? noHost(name)
+    // It may have a second token, which was replaced but has not expired yet.
+    const own = agentTokens(registry).filter(
+      ({ nodeIdentities }) => nodeIdentities[0]?.nodeName === host.name,
+    )
+    const hosts = [{ ...host, removedAt: host.removedAt ?? registry.nowMs() }]
+    const removal = { hosts, remove: { tokens: own.map(({ accessorId }) => accessorId) } }
+    if (!isStolen) return removal
+    const security = withNewGossipKey(ledger.founded, saltedKey(newestKeyOf(ledger.founded)))
+    return { ...removal, ...revocation(context, ledger.invitations.get(host.invitation)), security }
   })
-  const removed = host as HostRow
-  log.info('removed a host', { node: removed.name, stolen: isStolen })
-  dismiss(removed, await context.pool)
-  const invitation = ledger.invitations.get(removed.invitation)
-  const status = invitation ? statusOf(invitation, registry.nowMs()) : 'expired'
-  return written({ Name: removed.name, Invitation: removed.invitation, InvitationStatus: status }, index)
-}
-
-/** A running agent learns of its removal when it renews. */
-function dismiss(host: HostRow, pool: GossipPool): void {
-  const member = memberOf(host, pool)
-  if (!member) return
+  log.info('removed a host', { node: host.name, stolen: isStolen })
+  // A running agent learns of its removal when it renews.
   const question = { name: renewQuery, payload: Buffer.alloc(0), nodes: [host.name] }
-  const told =
-    member.status === 'alive' ? pool.query(question, { onAnswer() {} }) : pool.forceLeave(host.name, true)
-  told.catch(() => {})
+  const status = memberOf(host, pool)?.status
+  if (status === 'alive') pool.query(question, { onAnswer() {} }).catch(() => {})
+  else if (status) pool.forceLeave(host.name, true).catch(() => {})
+  const invitation = ledger.invitations.get(host.invitation)
+  const InvitationStatus = invitation ? statusOf(invitation, registry.nowMs()) : 'expired'
+  return written({ Name: host.name, Invitation: host.invitation, InvitationStatus }, index)
 }
 
-export function readClusterKey(context: EnrolmentContext, call: Call): Promise<ApiReply> {
+export function readClusterKey(context: Context, call: Call): Promise<ApiReply> {
+  const serverJson = ({ node, datacenter, keys, error = '' }: Report): object => ({
+    Node: node,
+    Datacenter: datacenter,
+    Keys: keys,
+    Error: error,
+  })
   return current(context, call, async () => {
-    const reports = await context.reports.ofAll()
-    const row = founded(context)
-    return {
-      Fingerprint: row.clusterKey,
-      Stage: stageOf(row, reports),
-      ChangingGossipKey: row.step !== 'settled',
-      Servers: reports.map(({ node, datacenter, keys, error = '' }) => ({
-        Node: node,
-        Datacenter: datacenter,
-        Keys: keys,
-        Error: error,
-      })),
-    }
+    const reports = await askAllServers(context)
+    const row = context.ledger.founded
+    const progress = { Stage: stageOf(row, reports), ChangingGossipKey: row.step !== 'settled' }
+    return { Fingerprint: row.clusterKey, ...progress, Servers: reports.map(serverJson) }
   })
 }

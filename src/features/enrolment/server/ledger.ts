@@ -1,17 +1,12 @@
 /** Reads the records of a secured cluster, and lets the leader change them one decision at a time. */
 import { failure } from '../../../base/failure.ts'
+import type { Stop } from '../../../base/stop.ts'
+import { onChange } from '../../../server/leader/passes.ts'
 import type { Registry } from '../../../ports/registry.ts'
 import type { RowReader } from '../../../state/schema/rows.ts'
 import { foldCase } from '../../../state/topics.ts'
-import {
-  hostTable,
-  invitationTable,
-  securityTable,
-  type Change,
-  type HostRow,
-  type InvitationRow,
-  type Security,
-} from '../tables.ts'
+import { hostTable, invitationTable, securityTable } from '../tables.ts'
+import type { Change, HostRow, Hosts, InvitationRow, Security } from '../tables.ts'
 
 export class Ledger {
   readonly #registry: Pick<Registry, 'state' | 'write' | 'readBarrier'>
@@ -26,17 +21,28 @@ export class Ledger {
     return this.#registry.state.table(securityTable).rows().get('')
   }
 
+  get founded(): Security {
+    if (this.security) return this.security
+    throw failure('api.busy', { reason: 'the cluster is still being founded' })
+  }
+
   get invitations(): RowReader<InvitationRow, never, never> {
     return this.#registry.state.table(invitationTable).rows()
   }
 
   /** Includes the removed ones, except in `find`. */
-  get hosts(): RowReader<HostRow, 'name' | 'nodeId', 'removed'> {
+  get hosts(): Hosts {
     return this.#registry.state.table(hostTable).rows()
   }
 
   hostNamed(name: string): HostRow | undefined {
     return this.hosts.find('name', foldCase(name))
+  }
+
+  /** Calls `run` after each change. All of them renew the row of the cluster key. */
+  onChange(run: () => void): Stop {
+    const { state } = this.#registry
+    return onChange(state, state.table(securityTable).all().topics, run)
   }
 
   /** `decide` sees every earlier change. Resolves with the log index, unless it has decided to change nothing. */

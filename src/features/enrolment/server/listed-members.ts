@@ -1,24 +1,18 @@
 /** The gossip pool as the catalog of a secured cluster sees it: servers and enrolled hosts. A removed host still has the gossip key. */
 import { serverOf } from '../../../agent/membership/tags.ts'
-import type { Clock } from '../../../base/clock.ts'
 import { stopAll, type Stop } from '../../../base/stop.ts'
-import type { GossipPool, MemberEvent, PoolMember } from '../../../gossip/index.ts'
+import type { MemberEvent, PoolMember } from '../../../gossip/index.ts'
 import type { CatalogMembers } from '../../../server/leader/reconcile.ts'
 import type { HostRow } from '../tables.ts'
-import type { Ledger } from './ledger.ts'
+import type { Parts } from './parts.ts'
 
-export function memberOf(
-  { name, nodeId }: HostRow,
-  pool: Pick<GossipPool, 'member'>,
-): PoolMember | undefined {
-  const member = pool.member(name)
-  return member?.tags['id'] === nodeId ? member : undefined
-}
+export const memberOf = ({ name, nodeId }: HostRow, pool: Parts['pool']): PoolMember | undefined =>
+  [pool.member(name)].find((member) => member?.tags['id'] === nodeId)
 
-interface ListParts {
-  readonly ledger: Pick<Ledger, 'hostNamed'>
-  readonly onHostsChange: (run: () => void) => Stop
-  readonly clock: Clock
+/** The members of the Raft group, in a stable order. */
+export function groupMembers({ registry, pool }: Parts): PoolMember[] {
+  const names = registry.raft().servers.map(({ node }) => node)
+  return names.toSorted().flatMap((name) => pool.member(name) ?? [])
 }
 
 /** Hosts enrol by the hundred, and each comparison reads all members. */
@@ -26,7 +20,7 @@ const compareEveryMs = 200
 
 export function listedMembers(
   pool: CatalogMembers,
-  { ledger, onHostsChange, clock }: ListParts,
+  { ledger, clock }: Pick<Parts, 'ledger' | 'clock'>,
 ): CatalogMembers {
   const isListed = (member: PoolMember): boolean =>
     serverOf(member) !== undefined || ledger.hostNamed(member.name)?.nodeId === (member.tags['id'] ?? '')
@@ -50,7 +44,7 @@ export function listedMembers(
     }
     return stopAll([
       pool.onEvent(pass),
-      onHostsChange(() => (cancel ??= clock.after(compareEveryMs, compare))),
+      ledger.onChange(() => (cancel ??= clock.after(compareEveryMs, compare))),
       () => cancel?.(),
     ])
   }

@@ -1,31 +1,17 @@
 /** The leader's task that forgets ephemeral hosts, old removals, ended invitations, and tokens without a host. */
-import type { Clock } from '../../../base/clock.ts'
 import type { Condition } from '../../../base/condition.ts'
-import type { GossipPool } from '../../../gossip/index.ts'
-import type { Registry } from '../../../ports/registry.ts'
 import type { LeaderTask } from '../../../server/leader/task-loop.ts'
 import { metadataTopic } from '../../../state/index.ts'
 import type { Change, HostRow, InvitationRow } from '../tables.ts'
-import { statusOf } from './admission.ts'
-import type { Ledger } from './ledger.ts'
+import { statusOf, takesReturns } from './admission.ts'
 import { memberOf } from './listed-members.ts'
-import { isAgentToken } from './tokens.ts'
+import type { Parts } from './parts.ts'
+import { agentTokens } from './tokens.ts'
 
 const sweepEveryMs = 60_000
 const forgetHostMs = 3_600_000
 const weekMs = 7 * 24 * 3_600_000
 const rememberRemovalMs = 30 * 24 * 3_600_000
-
-interface SweeperParts {
-  readonly registry: Pick<Registry, 'state' | 'nowMs' | 'isClockTrusted'>
-  readonly ledger: Ledger
-  readonly pool: Pick<GossipPool, 'member' | 'forceLeave'>
-  readonly clock: Clock
-}
-
-/** Its forgotten hosts can still return. */
-const takesReturns = (invitation: InvitationRow | undefined): boolean =>
-  !!invitation?.isEphemeral && !invitation.isRevoked
 
 /** Infinity while an invitation is of any use. */
 export const endOf = (invitation: InvitationRow): number =>
@@ -33,63 +19,44 @@ export const endOf = (invitation: InvitationRow): number =>
     ? Infinity
     : Math.min(invitation.closedAt ?? Infinity, invitation.expiresAt ?? Infinity)
 
-export function sweep(parts: SweeperParts): LeaderTask {
+export function sweep(parts: Parts): LeaderTask {
   const { ledger, pool, clock } = parts
-  /** By host key. A new leader begins anew, so only time with a quorum counts. */
-  let absentSinceMs = new Map<string, number>()
+  /** A new leader begins anew, so only time with a quorum counts. A host that returns gets a new row. */
+  const absentSinceMs = new WeakMap<HostRow, number>()
+  const isGone = (host: HostRow): boolean => {
+    if (!host.isEphemeral || memberOf(host, pool)?.status === 'alive') absentSinceMs.delete(host)
+    else if (!absentSinceMs.has(host)) absentSinceMs.set(host, clock.nowMs())
+    return clock.nowMs() - (absentSinceMs.get(host) ?? Infinity) >= forgetHostMs
+  }
   return {
     purpose: 'forget hosts and invitations',
     // A restore can bring back the tokens of forgotten hosts.
     topics: [metadataTopic],
     async run() {
-      const absent = ledger.hosts
-        .all()
-        .filter((host) => host.isEphemeral && !host.removedAt && memberOf(host, pool)?.status !== 'alive')
-      const idOf = ({ key, createIndex }: HostRow): string => `${key} ${createIndex}`
-      absentSinceMs = new Map(
-        absent.map((host) => [idOf(host), absentSinceMs.get(idOf(host)) ?? clock.nowMs()]),
-      )
-      const isGone = (host: HostRow): boolean =>
-        clock.nowMs() - (absentSinceMs.get(idOf(host)) ?? Infinity) >= forgetHostMs
-      if (leftovers(parts, isGone)) await ledger.change(() => leftovers(parts, isGone))
-      for (const host of absent.filter(isGone))
-        if (memberOf(host, pool)) void pool.forceLeave(host.name, true).catch(() => {})
+      const gone = ledger.hosts.all().filter((host) => isGone(host) && memberOf(host, pool))
+      if (ledger.security && leftovers(parts, isGone)) await ledger.change(() => leftovers(parts, isGone))
+      for (const { name } of gone) void pool.forceLeave(name, true).catch(() => {})
       return sweepEveryMs
     },
   }
 }
 
-function leftovers(
-  { registry, ledger }: SweeperParts,
-  isGone: (host: HostRow) => boolean,
-): Change | undefined {
-  if (!ledger.security) return undefined
+function leftovers({ registry, ledger }: Parts, isGone: (host: HostRow) => boolean): Change | undefined {
   const nowMs = registry.isClockTrusted() ? registry.nowMs() : -Infinity
+  // A removed host must not return as a forgotten one.
   const isOver = (host: HostRow): boolean =>
     host.removedAt
       ? host.removedAt + rememberRemovalMs < nowMs && !takesReturns(ledger.invitations.get(host.invitation))
       : isGone(host)
-  const hosts = ledger.hosts
-    .all()
-    .filter(isOver)
-    .map(({ key }) => key)
-  const invitations = ledger.invitations
-    .all()
-    .filter((each) => endOf(each) + weekMs < nowMs)
-    .map(({ id }) => id)
+  const hosts = ledger.hosts.all().flatMap((host) => (isOver(host) ? host.key : []))
+  const invitations = ledger.invitations.all().flatMap((row) => (endOf(row) + weekMs < nowMs ? row.id : []))
   const staying = ledger.hosts.all().filter((host) => !host.removedAt && !isOver(host))
-  const inUse = new Set([ledger.security.serverToken, ...staying.map(({ token }) => token)])
-  const tokens = registry.state.access
-    .all('tokens')
-    .run()
-    .value.filter((token) => isAgentToken(token) && !token.expiresAtMs && !inUse.has(token.accessorId))
-    .map(({ accessorId }) => accessorId)
-  if (hosts.length + invitations.length + tokens.length === 0) return undefined
-  return {
-    hosts: { remove: hosts },
-    invitations: { remove: invitations },
-    access: { set: {}, remove: { tokens } },
-  }
+  const inUse = new Set([ledger.founded.serverToken, ...staying.map(({ token }) => token)])
+  const lasting = agentTokens(registry).filter(({ expiresAtMs }) => !expiresAtMs)
+  const tokens = lasting.map(({ accessorId }) => accessorId).filter((id) => !inUse.has(id))
+  return hosts.length + invitations.length + tokens.length > 0
+    ? { remove: { hosts, invitations, tokens } }
+    : undefined
 }
 
 /** Only for invitations that were meant to last, as a fleet's is. */

@@ -1,11 +1,5 @@
 /** The policies and tokens that a secured cluster creates for itself. Pure. */
-import {
-  hostsPolicyId,
-  managementPolicyId,
-  operatorAccessorId,
-  replicationAccessorId,
-  serversPolicyId,
-} from '../../../access/built-in.ts'
+import * as builtIn from '../../../access/built-in.ts'
 import { tokenWithPolicies, withHashes } from '../../../access/new-token.ts'
 import { policyTemplate } from '../../../access/templates.ts'
 import type { Registry } from '../../../ports/registry.ts'
@@ -20,7 +14,10 @@ const agentMark = 'e2701ed0e270'
 /** How long a replaced token still works, so that no request fails before its agent has the next. */
 const graceMs = 600_000
 
-export const isAgentToken = ({ accessorId }: TokenData): boolean => accessorId.endsWith(agentMark)
+export function agentTokens({ state }: Pick<Source, 'state'>): readonly TokenData[] {
+  const all = state.access.all('tokens').run().value
+  return all.filter(({ accessorId }) => accessorId.endsWith(agentMark))
+}
 
 export const tokenIn = ({ state }: Pick<Source, 'state'>, accessorId: string): TokenData | undefined =>
   state.access.one('tokens', accessorId).run().value
@@ -40,25 +37,14 @@ export const hostToken = (
 ): TokenData =>
   agentToken(source, {
     description: `Enrolled host ${name}`,
-    policies: [...new Set([hostsPolicyId, ...policies])],
+    policies: [...new Set([builtIn.hostsPolicyId, ...policies])],
     nodeIdentities: [{ nodeName: name, datacenter: source.datacenter }],
   })
-
-/** Includes one that was replaced, and has not expired yet. */
-export function tokensOfHost({ state }: Pick<Source, 'state'>, { name }: HostRow): string[] {
-  const isOwn = (token: TokenData): boolean =>
-    isAgentToken(token) && token.nodeIdentities[0]?.nodeName === name
-  return state.access
-    .all('tokens')
-    .run()
-    .value.filter(isOwn)
-    .map(({ accessorId }) => accessorId)
-}
 
 export const serverToken = (source: Source): TokenData =>
   agentToken(source, {
     description: 'Servers',
-    policies: [hostsPolicyId, serversPolicyId],
+    policies: [builtIn.hostsPolicyId, builtIn.serversPolicyId],
     nodeIdentities: [],
   })
 
@@ -67,29 +53,25 @@ export const expiring = (token: TokenData, source: Source): TokenData => ({
   expiresAtMs: token.expiresAtMs ?? source.nowMs() + graceMs,
 })
 
-const derived = {
-  operator: { accessorId: operatorAccessorId, description: "The operator's token, from the cluster key" },
-  replication: {
-    accessorId: replicationAccessorId,
-    description: 'Replication to other datacenters, from the cluster key',
-  },
-} as const
-
-export const derivedToken = (purpose: keyof typeof derived, key: ClusterKey, source: Source): TokenData =>
-  tokenWithPolicies(
-    { ...derived[purpose], secretId: key.token(purpose), policies: [managementPolicyId] },
-    source,
-  )
+export function derivedToken(
+  purpose: 'operator' | 'replication',
+  key: ClusterKey,
+  source: Source,
+): TokenData {
+  const ids = { accessorId: builtIn[`${purpose}AccessorId`], secretId: key.token(purpose) }
+  const description = `The cluster key's ${purpose} token`
+  return tokenWithPolicies({ ...ids, description, policies: [builtIn.managementPolicyId] }, source)
+}
 
 const policies = [
   {
-    id: hostsPolicyId,
+    id: builtIn.hostsPolicyId,
     name: 'hosts',
     description: 'What every agent may do, besides writing its own node',
     rules: policyTemplate('builtin/dns')?.template ?? '',
   },
   {
-    id: serversPolicyId,
+    id: builtIn.serversPolicyId,
     name: 'servers',
     description: 'Lets the servers write their nodes',
     rules: 'node_prefix "" {\n  policy = "write"\n}\n',

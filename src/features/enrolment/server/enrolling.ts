@@ -1,0 +1,64 @@
+/** Collects the facts for `judge`, and turns its verdict into a change. */
+import { isSameSecret } from '../../../base/tls/same-secret.ts'
+import { serfHealth } from '../../../state/catalog/serf-health.ts'
+import { foldCase } from '../../../state/topics.ts'
+import type { Application } from '../exchange.ts'
+import type { Change, HostRow } from '../tables.ts'
+import { judge, type Holder, type Verdict } from './admission.ts'
+import { memberOf } from './listed-members.ts'
+import type { Parts } from './parts.ts'
+import { hostToken, tokenIn } from './tokens.ts'
+
+/** A host that has just enrolled is not a member yet. */
+const joinMs = 60_000
+
+export function verdictOn(
+  { registry, ledger, keys, pool }: Parts,
+  application: Application,
+  key: string,
+): Verdict {
+  const { name, nodeId, invitation: claimed, voucher } = application
+  const named = claimed && ledger.invitations.get(claimed.id)
+  const hasSecret = isSameSecret(registry.hashOf(claimed?.secret ?? ''), named?.secretHash ?? '')
+  const proofs =
+    voucher && keys.authorities.map((each) => each.clusterKey.voucher(voucher.invitation, name, key))
+  const isVouched = voucher && proofs?.some((proof) => isSameSecret(voucher.proof, proof))
+  const former = isVouched ? ledger.invitations.get(voucher.invitation) : undefined
+  const nowMs = registry.nowMs()
+  const isGone = (host: HostRow): boolean => {
+    const member = memberOf(host, pool)
+    return member ? member.status !== 'alive' : nowMs > (host.enrolledAt ?? 0) + joinMs
+  }
+  const around = { hosts: ledger.hosts, nowMs, isGone, holder: () => holderOf(registry, name) }
+  return judge({ name, nodeId, key, invitation: hasSecret ? named : undefined, former }, around)
+}
+
+function holderOf(registry: Parts['registry'], name: string): Holder {
+  if (registry.raft().servers.some(({ node }) => foldCase(node) === foldCase(name))) return 'server'
+  if (!registry.state.catalog.nodeRecord(name)) return undefined
+  const checks = registry.state.nodeChecks(name).run().value
+  return checks.some(({ id, isFromConsul }) => id === serfHealth && !isFromConsul) ? 'former agent' : 'node'
+}
+
+export const hasToken = ({ registry, ledger }: Parts, { token, clusterKey }: HostRow): boolean =>
+  clusterKey === ledger.security?.clusterKey && tokenIn(registry, token) !== undefined
+
+export function changeFor(parts: Parts, verdict: Verdict): Change | undefined {
+  if ('reason' in verdict || (verdict.kind === 'known' && hasToken(parts, verdict.host))) return undefined
+  const token = hostToken(parts.registry, verdict.host)
+  const host = { ...verdict.host, token: token.accessorId, clusterKey: parts.ledger.founded.clusterKey }
+  if (verdict.kind === 'known') return { hosts: [host], tokens: [token] }
+  const { invitation, consumes, replaces } = verdict
+  const [nowMs, used] = [parts.registry.nowMs(), invitation.used + 1]
+  const gone = replaces ? [replaces] : []
+  // An ephemeral host that has lost its name may get it back. One that an operator has replaced may not.
+  const removed = invitation.node ? gone.map((each) => ({ ...each, removedAt: nowMs })) : []
+  return {
+    hosts: [...removed, host],
+    tokens: [token],
+    invitations: consumes
+      ? [{ ...invitation, used, closedAt: used === invitation.uses ? nowMs : undefined }]
+      : [],
+    remove: { hosts: gone.map(({ key }) => key), tokens: gone.map((each) => each.token) },
+  }
+}
