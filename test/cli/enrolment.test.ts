@@ -166,7 +166,7 @@ describe('host list', () => {
       Datacenter: 'dc1',
       ...(each === '' ? { Keys: [], Error: 'timeout' } : { Keys: each.split(',') }),
     }))
-    const key = { Fingerprint: Servers[0]?.Keys[0], Stage, ChangingGossipKey: false, Servers }
+    const key = { Fingerprint: Stage === 'settled' ? 'new' : 'old', Stage, ChangingGossipKey: false, Servers }
     return run('host list', { 'GET /v1/hosts': [200, hosts], 'GET /v1/operator/cluster-key': [200, key] })
   }
 
@@ -183,6 +183,7 @@ describe('host list', () => {
       ['old', 'new,old', ''],
       /with new: pass 1 .*\nNext, put the new .* on: s1 \(dc1\), s3 \(dc1\)\./,
     ],
+    ['removing', ['new'], /with new: pass 2 .*\nAll servers have reloaded/],
     ['adding', ['new,old', ''], /Cannot ask s2 \(dc1\): timeout/],
     ['adding', ['new,old'], /All servers have reloaded/],
     ['added', ['new,old'], /pass 1 of 2 is done\.\nNext, delete the old line .* on: s1 \(dc1\)\./],
@@ -192,7 +193,9 @@ describe('host list', () => {
       /pass 2 .*\nNext, delete the old line .* on: s2 \(dc1\)\.\nWhen it ends/,
     ],
   ])('at the stage %s with the keys %j, tells the next step', async (stage, keys, advice) => {
-    expect((await list(stage, keys)).stderr).toMatch(advice)
+    const { stderr } = await list(stage, keys, [host('web-1', 'old')])
+    expect(stderr).toMatch(advice)
+    expect(stderr).not.toContain('web-1')
   })
 
   test('names the first ten hosts that have not followed', async () => {

@@ -7,16 +7,17 @@ const namesMax = 10
 
 /** No lines if nothing is being replaced. */
 export function keyProgress(key: ClusterKeyState, hosts: readonly EnrolledHost[]): string[] {
-  // In the first pass, the server that answers may not have the new key yet.
-  const newest = key.Servers.find(({ Keys }) => Keys.length > 1)?.Keys[0] ?? key.Fingerprint
-  const behind = hosts.filter(({ ClusterKey }) => ClusterKey !== newest).map(({ Name }) => Name)
+  // The cluster keeps the old fingerprint until the second pass has ended. Only then do the hosts follow.
+  const { Fingerprint: inUse } = key
+  const newest = key.Servers.flatMap(({ Keys }) => Keys).find((each) => each !== inUse) ?? inUse
+  const behind = hosts.filter(({ ClusterKey }) => ClusterKey !== inUse).map(({ Name }) => Name)
   const lines = [
     ...nextStep(key, newest),
     ...key.Servers.filter(({ Error }) => Error).map((each) => `Cannot ask ${nameOf(each)}: ${each.Error}`),
   ]
   if (behind.length > 0) {
     lines.push(
-      `Hosts that have not followed key ${newest} yet: ${some(behind)}.`,
+      `Hosts that have not followed key ${inUse} yet: ${some(behind)}.`,
       'Each follows by itself, within ten minutes or when it next starts.',
     )
   }
