@@ -26,6 +26,7 @@ import { compileFilter } from '../src/features/notifications/filter.ts'
 import { readPreparedQuery } from '../src/features/queries/json.ts'
 import { decodeBody } from '../src/records/decode.ts'
 import { manualSnippets, snippetsOf, type Snippet } from './support/manual-snippets.ts'
+import { withSecretFiles } from './support/secret-files.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'proconsul-docs-'))
 afterAll(() => rmSync(folder, { recursive: true }))
@@ -63,7 +64,7 @@ const surroundings = [
 ]
 
 function loadAgent(text: string, choices = surroundings): void {
-  const flags = ['-data-dir=/data', `-config-file=${fileWith(text)}`]
+  const flags = ['-data-dir=/data', `-config-file=${fileWith(withSecretFiles(text, folder))}`]
   anyOf(choices, (more) => refuse(loadConfig([...flags, ...more], host, schema).problems))
 }
 

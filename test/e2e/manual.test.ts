@@ -146,6 +146,7 @@ const elsewherePages = [
   'logins.md',
   'mesh.md',
   'peering.md',
+  'secured-cluster.md',
 ]
 const pages = readdirSync(join(root, 'docs'))
   .filter((name) => name.endsWith('.md') && !elsewherePages.includes(name))
