@@ -2734,6 +2734,83 @@ export interface Endpoints {
     /** Always `true`. */
     response: boolean
   }
+  /** Create an invitation */
+  'PUT /v1/invitation': {
+    path: Record<string, never>
+    query: {
+      dc?: string
+    }
+    body?: InvitationInput
+    response: NewInvitation
+  }
+  /** List invitations */
+  'GET /v1/invitations': {
+    path: Record<string, never>
+    query: {
+      dc?: string
+    }
+    body: undefined
+    /** Oldest first, without their secrets. */
+    response: Invitation[]
+  }
+  /** Revoke an invitation */
+  'DELETE /v1/invitation/{id}': {
+    path: {
+      /** The invitation's ID. */
+      id: string
+    }
+    query: {
+      dc?: string
+    }
+    body: undefined
+    /** Always `true`. */
+    response: boolean
+  }
+  /** List enrolled hosts */
+  'GET /v1/hosts': {
+    path: Record<string, never>
+    query: {
+      dc?: string
+    }
+    body: undefined
+    /** By name. Servers are not among them. */
+    response: EnrolledHost[]
+  }
+  /** Read an enrolled host */
+  'GET /v1/host/{name}': {
+    path: {
+      /** The host's node name. */
+      name: string
+    }
+    query: {
+      dc?: string
+    }
+    body: undefined
+    response: EnrolledHost
+  }
+  /** Remove an enrolled host */
+  'DELETE /v1/host/{name}': {
+    path: {
+      /** The host's node name. */
+      name: string
+    }
+    query: {
+      /** Also revokes its invitation and replaces the gossip key. This works for 30 days after a removal too. */
+      stolen?: boolean
+      dc?: string
+    }
+    body: undefined
+    response: RemovedHost
+  }
+  /** Read the state of the cluster key */
+  'GET /v1/operator/cluster-key': {
+    path: Record<string, never>
+    query: {
+      dc?: string
+    }
+    body: undefined
+    response: ClusterKeyState
+  }
   /** Write an entry */
   'PUT /v1/config': {
     path: Record<string, never>
@@ -6252,6 +6329,125 @@ export interface DiscoveryChain {
   AutoVirtualIPs: string[] | null
   /** Always null. */
   ManualVirtualIPs: string[] | null
+}
+
+/** The permission for client agents to enrol. */
+export interface Invitation {
+  /** Identifies it in lists and logs. It is not secret. */
+  ID: string
+  /** Only a valid invitation admits new hosts. */
+  Status: 'valid' | 'expired' | 'used-up' | 'revoked'
+  /** How many hosts it admits, or 0 for any number. */
+  Uses: number
+  /** How many it has admitted. */
+  Used: number
+  /** When it was created. */
+  CreatedAt: string
+  /** When it expires. Absent if it never does. */
+  ExpiresAt?: string
+  /** The only name that it admits. The new host replaces a client agent of that name. */
+  Node: string
+  /** It admits only names that begin with this. */
+  NodePrefix: string
+  /** Its hosts are forgotten an hour after they leave or fail. */
+  Ephemeral: boolean
+  /** The names of further policies for its hosts' tokens. */
+  Policies: string[]
+}
+
+/** The terms of a new invitation. */
+export interface InvitationInput {
+  /** How many hosts it admits. Default: 1. */
+  Uses?: number
+  /** It admits any number of hosts. Needs `TTL` or `Permanent`. */
+  Unlimited?: boolean
+  /** How long it is valid. Default: `1h`. */
+  TTL?: string
+  /** It never expires. */
+  Permanent?: boolean
+  /** The only name that it admits. The new host replaces a client agent of that name. */
+  Node?: string
+  /** It admits only names that begin with this. */
+  NodePrefix?: string
+  /** Its hosts are forgotten an hour after they leave or fail. */
+  Ephemeral?: boolean
+  /** The names of further policies for its hosts' tokens. */
+  Policies?: string[]
+}
+
+/** A client agent that has enrolled. */
+export interface EnrolledHost {
+  /** Its node name. */
+  Name: string
+  /** Its node ID. */
+  NodeID: string
+  /** Its state in gossip. */
+  Status: 'alive' | 'failed' | 'left' | 'unknown'
+  /** The ID of the invitation that admitted it. */
+  Invitation: string
+  /** When it enrolled. */
+  EnrolledAt: string
+  /** It is forgotten an hour after it leaves or fails. */
+  Ephemeral: boolean
+  /** The fingerprint of the cluster key that it has followed. */
+  ClusterKey: string
+}
+
+/** The cluster key in use, and how far its replacement has come. */
+export interface ClusterKeyState {
+  /** The fingerprint of the key. It changes when a replacement ends. */
+  Fingerprint: string
+  /** `adding` and `removing` are the two passes. At `added`, the old key may be deleted from the files. */
+  Stage: 'settled' | 'adding' | 'added' | 'removing'
+  /** The agents are switching to a new gossip key. */
+  ChangingGossipKey: boolean
+  /** The servers of all datacenters. */
+  Servers: Array<{
+    /** Its node name. */
+    Node: string
+    /** Its datacenter. */
+    Datacenter: string
+    /** The fingerprints of the keys that it trusts. It presents the first. */
+    Keys: string[]
+    /** Why it could not be asked, or empty. */
+    Error: string
+  }>
+}
+
+/** An invitation with its secret. */
+export interface NewInvitation {
+  /** Identifies it in lists and logs. It is not secret. */
+  ID: string
+  /** Only a valid invitation admits new hosts. */
+  Status: 'valid' | 'expired' | 'used-up' | 'revoked'
+  /** How many hosts it admits, or 0 for any number. */
+  Uses: number
+  /** How many it has admitted. */
+  Used: number
+  /** When it was created. */
+  CreatedAt: string
+  /** When it expires. Absent if it never does. */
+  ExpiresAt?: string
+  /** The only name that it admits. The new host replaces a client agent of that name. */
+  Node: string
+  /** It admits only names that begin with this. */
+  NodePrefix: string
+  /** Its hosts are forgotten an hour after they leave or fail. */
+  Ephemeral: boolean
+  /** The names of further policies for its hosts' tokens. */
+  Policies: string[]
+  /** The text for a host's `invite_file`. No other response has it. */
+  Secret: string
+}
+
+/** A host that was removed. */
+export interface RemovedHost {
+  /** Its node name. */
+  Name: string
+  /** The ID of the invitation that admitted it. */
+  Invitation: string
+  /** A valid invitation can still admit other hosts. */
+  InvitationStatus: 'valid' | 'expired' | 'used-up' | 'revoked'
 }
 
 /** A status in the history. Empty for something that does not exist. */

@@ -9,6 +9,7 @@ import { agent } from './topics/agent.ts'
 import { catalog } from './topics/catalog.ts'
 import { changes } from './topics/changes.ts'
 import { config } from './topics/config.ts'
+import { enrolment } from './topics/enrolment.ts'
 import { health } from './topics/health.ts'
 import { history } from './topics/history.ts'
 import { keys } from './topics/keys.ts'
@@ -41,6 +42,7 @@ export const topics: readonly Topic[] = [
   peerings,
   access,
   logins,
+  enrolment,
   config,
   mesh,
   webUi,

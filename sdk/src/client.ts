@@ -3,6 +3,7 @@ import { Agent } from './api/agent.ts'
 import { Catalog, Coordinates, Health, Queries } from './api/catalog.ts'
 import { ChangeStreams } from './api/changes.ts'
 import { ClusterStatus, Operator, Snapshots } from './api/cluster.ts'
+import { Enrolment } from './api/enrolment.ts'
 import { Events, Keys, Sessions, Transactions } from './api/keys.ts'
 import { ConfigEntries, Connect, Peerings } from './api/mesh.ts'
 import { Namespaces } from './api/namespaces.ts'
@@ -31,6 +32,7 @@ export class Client {
   readonly config: ConfigEntries
   readonly connect: Connect
   readonly coordinate: Coordinates
+  readonly enrolment: Enrolment
   readonly event: Events
   readonly health: Health
   readonly kv: Keys
@@ -57,6 +59,7 @@ export class Client {
     this.config = new ConfigEntries(http)
     this.connect = new Connect(http)
     this.coordinate = new Coordinates(http)
+    this.enrolment = new Enrolment(http)
     this.event = new Events(http)
     this.health = new Health(http)
     this.kv = new Keys(http)

@@ -144,6 +144,15 @@ const calls: { [Name in keyof Groups]: Calls<Groups[Name]> } = {
     checkIntention: [pair],
   },
   coordinate: { datacenters: [], nodes: [], node: ['a'], update: [coordinate] },
+  enrolment: {
+    createInvitation: [],
+    invitations: [],
+    revokeInvitation: ['a'],
+    hosts: [],
+    host: ['a'],
+    removeHost: ['a'],
+    clusterKey: [],
+  },
   event: { fire: ['a'], list: [] },
   health: {
     service: ['a'],

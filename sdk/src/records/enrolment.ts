@@ -55,6 +55,7 @@ export interface RemovedHost {
 }
 
 export interface ClusterKeyState {
+  /** It changes when a replacement ends. */
   readonly Fingerprint: string
   /** How far a replacement of the key has come. */
   readonly Stage: 'settled' | 'adding' | 'added' | 'removing'
@@ -65,7 +66,7 @@ export interface ClusterKeyState {
     readonly Datacenter: string
     /** Fingerprints. The server presents the first. */
     readonly Keys: readonly string[]
-    /** Why it could not be asked. */
-    readonly Error?: string
+    /** Why it could not be asked, or empty. */
+    readonly Error: string
   }[]
 }
