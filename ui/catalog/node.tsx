@@ -20,6 +20,7 @@ import { Absence, mayOmit, type Responses } from '../parts/visibility.tsx'
 import { isInDoubt } from '../parts/vocabulary.ts'
 import { concerning, outdatedNodes } from './condition-groups.ts'
 import { ConditionNotices, useConditions } from './condition-notices.tsx'
+import { Enrolment } from './enrolment.tsx'
 import { rateInstances, type RatedInstance } from './instance-verdicts.ts'
 import { InstanceList, addressOf } from './instances.tsx'
 import { MaintenanceButtons } from './maintenance.tsx'
@@ -70,6 +71,7 @@ export function NodeDetail({ name }: { name: string }): ComponentChildren {
       {found && (
         <>
           <Metadata meta={found.Node.Meta} />
+          <Enrolment node={name} />
           <LastDay
             timeline={timeline}
             isOutdated={isOutdated}
