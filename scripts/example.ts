@@ -2,8 +2,8 @@
  * `npm run example LANGUAGE`: starts three instances of a service and a program that calls them, kills one instance, and
  * shows that the calls go on. Exits with code 2 if a tool of the language is missing. `npm run example mesh` shows the
  * service mesh instead, `npm run example failover` the loss of a leader, `npm run example config` a rollback of keys,
- * `npm run example environments` their promotion from one namespace to another, and `npm run example peering` two
- * clusters that share a service.
+ * `npm run example environments` their promotion from one namespace to another, `npm run example peering` two
+ * clusters that share a service, and `npm run example secure` a cluster with a key and an invitation.
  */
 import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'
@@ -15,6 +15,7 @@ import { type Command, languages, type Tool } from './example-languages.ts'
 import { endMeshStory, tellMeshStory } from './example-mesh.ts'
 import { endPeeringStory, tellPeeringStory } from './example-peering.ts'
 import { endPrograms, startProgram, until, type Program } from './example-programs.ts'
+import { endSecureStory, tellSecureStory } from './example-secure.ts'
 import { endShopStory } from './example-shop.ts'
 
 const answersAfterwards = 10
@@ -104,10 +105,11 @@ async function main(): Promise<void> {
   if (name === 'config') return tell(tellConfigStory, endShopStory)
   if (name === 'environments') return tell(tellEnvironmentsStory, endShopStory)
   if (name === 'peering') return tell(tellPeeringStory, endPeeringStory)
+  if (name === 'secure') return tell(tellSecureStory, endSecureStory)
   const language = languages[name]
   if (!language)
     throw new Error(
-      `name a language: npm run example ${Object.keys(languages).join('|')}, or mesh, or failover, or config, or environments, or peering`,
+      `name a language: npm run example ${Object.keys(languages).join('|')}, or mesh, or failover, or config, or environments, or peering, or secure`,
     )
   const missing = language.tools.find((tool) => !isPresent(tool))
   if (missing) {

@@ -12,6 +12,7 @@ import { testInPlaceOfConsul } from './in-place-of-consul.ts'
 import { playIncidents } from './incidents.ts'
 import { LabelsExample } from './labels-example.ts'
 import { testOwners } from './owners.ts'
+import { testSecureExample } from './secure-example.ts'
 import { testSwarmExample } from './swarm-example.ts'
 
 const project = new ComposeProject()
@@ -195,4 +196,5 @@ test('DNS follows a web server with labels that is scaled, loses a container and
   }
 })
 
+testSecureExample(() => image)
 testSwarmExample(() => image)

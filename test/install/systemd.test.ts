@@ -222,3 +222,46 @@ test('a machine that is cut off during writes starts the agent again, with every
   const kept = new Set(entries.filter(({ Value }) => Value === btoa('written')).map(({ Key }) => Key))
   expect(acknowledged().filter((key) => !kept.has(key))).toEqual([])
 })
+
+const guide = readFileSync(join(import.meta.dirname, '../../docs/deploying.md'), 'utf8')
+const [serverFile = '', installation = '', hostFile = ''] = [
+  ...guide.replace(/^[^]*^## Run the agents as a service$/m, '').matchAll(/^```\w*\n([^]*?)^```$/gm),
+].map(([, text]) => text)
+
+/** Stops the unit, and gives it an empty data directory and only this configuration. */
+async function startOver(configuration: string): Promise<void> {
+  await machine.run('systemctl stop proconsul; rm -rf /var/lib/proconsul/* /etc/proconsul.d/server.hcl')
+  machine.write('/etc/proconsul.d/proconsul.hcl', configuration)
+}
+
+test('a server reads its cluster key where the guide puts it', async () => {
+  await startOver(serverFile.replace('= 3', '= 1').replace(/^retry_join.*/m, ''))
+  await machine.run(`cd /root; proconsul keygen -cluster -out=cluster.key\n${installation}`)
+  const invite = 'proconsul invite create -token-file=/var/lib/proconsul/operator.token'
+  expect(await eventually('an invitation is created', () => machine.run(invite))).toContain('pci1_')
+  await expect(machine.run('proconsul kv put colour red')).rejects.toThrow('Permission denied')
+})
+
+test('a host reads its invitation there, and restarts without it', async () => {
+  await startOver(hostFile)
+  const program = join(machine.root.folder, 'usr/bin/proconsul')
+  await neighbour.run(program, 'leave')
+  await neighbour.programs[0]?.ended
+  await neighbour.run(program, 'keygen', '-cluster', '-out=/var/lib/cluster.key')
+  const flags = ['-server', '-bootstrap-expect=1', '-node=neighbour', `-bind=${neighbour.address}`]
+  neighbour.start(program, [
+    'agent',
+    ...flags,
+    '-data-dir=/var/lib/s',
+    '-cluster-key-file=/var/lib/cluster.key',
+  ])
+  const asOperator = (command: string): Promise<string> =>
+    onNeighbour(`${program} ${command} -token-file=/var/lib/s/operator.token 2>/dev/null`)
+  machine.write(
+    '/root/invite',
+    await eventually('an invitation is created', () => asOperator('invite create')),
+  )
+  await machine.run(`cd /root\n${installation.replaceAll('cluster.key', 'invite')}`)
+  await machine.run('rm /etc/proconsul/invite; systemctl restart proconsul')
+  await eventually('the host is listed', async () => /^machine +alive /m.test(await asOperator('host list')))
+})
