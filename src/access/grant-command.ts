@@ -1,5 +1,6 @@
 /** What `acl grant` and the list of denials agree on: the mark of its policies, and how a right is typed. */
 import { anonymousAccessorId } from '../base/failure.ts'
+import { namespaceFault } from '../base/rules/namespace.ts'
 import type { Resource, Use } from '../ports/access.ts'
 import type { DenialRow } from './denial-table.ts'
 import { isPlain } from './rule.ts'
@@ -42,6 +43,7 @@ export function grantCommand(
   namespace: string | undefined,
 ): string | undefined {
   if (!right || isAltered || isHidden || neverOffered.includes(right.resource)) return undefined
+  if (namespace !== undefined && namespaceFault(namespace)) return undefined
   const isAnonymous = accessorId === anonymousAccessorId
   if (isAnonymous && !(right.access === 'read' && discovery.includes(right.resource))) return undefined
   return [

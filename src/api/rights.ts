@@ -67,7 +67,11 @@ const originOf = (request: ApiRequest): Origin => ({ host: firstAgentOf(request)
 /** The web UI and some commands try reads that they can do without. Nobody needs a right for those. */
 export function noteDenial({ denials }: AccessControl, request: ClassifiedRequest, denial: Denial): void {
   const isOptional = !request.route.isWrite && observerHeader in request.headers
-  if (!isOptional) denials?.note(denial, originOf(request))
+  if (isOptional) return
+  const origin = originOf(request)
+  denials?.note(denial, origin)
+  // An HTTP thread may repeat an empty response for hours, and the row would look old.
+  request.lease?.onRepeat(() => denials?.note(denial, origin))
 }
 
 /** Clients that can work without ACLs continue after this error. */

@@ -88,7 +88,7 @@ test('each denial is listed once with its host, and its command repairs it', asy
   const resolves =
     ({ host }: AgentProcess, name: string) =>
     async () =>
-      (await new DnsClient(host).ask({ name: `${name}.service.consul`, type: 'A' })).answers.length > 0
+      (await new DnsClient(host).ask({ name: `${name}.consul`, type: 'A' })).answers.length > 0
   const cases: readonly (readonly [name: string, host: AgentProcess, works: () => Promise<boolean>])[] = [
     ['local', client, isOk(client, 'PUT /v1/agent/service/register', { Name: 'local' })],
     ['forwarded', client, isOk(client, 'PUT /v1/kv/forwarded')],
@@ -99,8 +99,9 @@ test('each denial is listed once with its host, and its command repairs it', asy
       client,
       async () => (await ask(client, '', 'GET /v1/health/service/cached?stale')).text !== '[]',
     ],
-    ['by-dns', client, resolves(client, 'by-dns')],
-    ['Server-DNS', leader, resolves(leader, 'server-dns')],
+    ['by-dns', client, resolves(client, 'by-dns.service')],
+    ['db', follower, resolves(follower, 'db.node')],
+    ['Server-DNS', leader, resolves(leader, 'server-dns.service')],
   ]
   for (const [name, , works] of cases) expect(await works(), name).toBe(false)
   const rows = await eventually('all are listed', async () => {

@@ -5,6 +5,7 @@ import { silentLogger as log } from '../../../src/base/logger.ts'
 import { Denials } from '../../../src/features/acl/denials/recorder.ts'
 import { reportDenials } from '../../../src/features/acl/denials/reports.ts'
 import { unknownTokenDenial } from '../../../src/ports/denials.ts'
+import type { Lease } from '../../../src/ports/lease.ts'
 import { apiRequest, type ApiHandler } from '../../../src/ports/request.ts'
 import { aclWorld, management, type AclWorld } from '../../support/acl-world.ts'
 import { eventually } from '../../support/eventually.ts'
@@ -84,6 +85,14 @@ test('all unknown tokens are one row, and no secret is kept', async () => {
   ])
   expect(rows.filter(({ Command }) => Command)).toEqual([])
   expect(JSON.stringify(world.denials.table.rows())).not.toMatch(new RegExp(`stale|abc|${SecretID}`))
+})
+
+test('an empty response counts each time that an HTTP thread repeats it', async () => {
+  const repeats: Parameters<Lease['onRepeat']>[0][] = []
+  const lease: Lease = { cover: () => {}, end: () => {}, onRepeat: (record) => repeats.push(record) }
+  await world.api({ ...apiRequest('GET', '/v1/catalog/node/a'), lease })
+  for (const record of repeats) record({ caller: {}, status: 200, tookMs: 0 })
+  expect(await listed()).toMatchObject([{ Count: 2 }])
 })
 
 test('a read that the web UI only tries leaves no row, but its write does', async () => {
