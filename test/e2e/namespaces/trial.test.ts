@@ -49,7 +49,7 @@ const steady = (text: string): string =>
     .replace(/[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}/g, 'ID')
     .replace(/([0-9a-f]{2}:){15,}[0-9a-f]{2}/g, 'ID')
     .replace(/-----BEGIN[^"]*/g, 'PEM')
-    .replace(/"(\w*(Index|Ms|Bytes|Hash|SerialNumber|process|capacity))":("[^"]*"|\d+)/g, '"$1":0')
+    .replace(/"(\w*(Index|Ms|Bytes|Hash|SerialNumber|process|capacity|founded))":("[^"]*"|\d+)/g, '"$1":0')
     // The history numbers its entries, and a start does not always leave the same number of them.
     .replace(/"ID":\d+/g, '"ID":0')
     .replace(/\d{4}-\d\d-\d\dT[\d:.]+Z/g, 'TIME')
