@@ -60,11 +60,9 @@ function askAsStranger(): (request: object) => Promise<Answer> {
   return (request) => ask(`${server.host}:8300`, request, { ...invitation, tls, timeoutMs: 60_000 })
 }
 
-/** A hundred show the same in CI. */
-test.for([100, 5_000])(
+test.each([100, ...ifFull(5_000)])(
   '%i wrong invitations cause no write, no election and little log',
-  async (count, { skip }) => {
-    if (count > 100 && !process.env['FULL']) skip()
+  async (count) => {
     const send = askAsStranger()
     type Self = { Stats: { raft: { term: string } } }
     const position = async () => [
