@@ -23,16 +23,19 @@ export function sweep(parts: Parts): LeaderTask {
   const { ledger, pool, clock } = parts
   /** A new leader begins anew, so only time with a quorum counts. A host that returns gets a new row. */
   const absentSinceMs = new WeakMap<HostRow, number>()
+  /** One time for a whole pass. A host whose hour ends during the write would lose its row, but stay a member. */
+  let passMs = 0
   const isGone = (host: HostRow): boolean => {
     if (!host.isEphemeral || memberOf(host, pool)?.status === 'alive') absentSinceMs.delete(host)
-    else if (!absentSinceMs.has(host)) absentSinceMs.set(host, clock.nowMs())
-    return clock.nowMs() - (absentSinceMs.get(host) ?? Infinity) >= forgetHostMs
+    else if (!absentSinceMs.has(host)) absentSinceMs.set(host, passMs)
+    return passMs - (absentSinceMs.get(host) ?? Infinity) >= forgetHostMs
   }
   return {
     purpose: 'forget hosts and invitations',
     // A restore can bring back the tokens of forgotten hosts.
     topics: [metadataTopic],
     async run() {
+      passMs = clock.nowMs()
       const gone = ledger.hosts.all().filter((host) => isGone(host) && memberOf(host, pool))
       if (ledger.security && leftovers(parts, isGone)) await ledger.change(() => leftovers(parts, isGone))
       for (const { name } of gone) void pool.forceLeave(name, true).catch(() => {})
