@@ -11,7 +11,12 @@ export interface Lookup {
 
 const answerCodes: Readonly<Record<number, string>> = { 0: 'NOERROR', 3: 'NXDOMAIN' }
 
-export async function lookUp(world: World, host: Host, name: string, timeoutMs = 6_000): Promise<Lookup> {
+export async function lookUp(
+  world: World,
+  host: Pick<Host, 'machine' | 'address'>,
+  name: string,
+  timeoutMs = 6_000,
+): Promise<Lookup> {
   const query = encodeQuestion({ name, type: 'A', ednsBytes: 4_096 })
   const bytes = await world.exchange(host.machine, { host: host.address, port: 8600 }, query, timeoutMs)
   if (!bytes) return { status: 'a timeout', addresses: undefined }

@@ -13,7 +13,7 @@ async function start(site: Site): Promise<{ servers: Agent[]; client: Agent }> {
 }
 
 const statusOf = (agent: Agent, [method, path, body]: Call, timeoutMs = 70_000): Promise<number> =>
-  agent.ask(method, path, body, timeoutMs).then(
+  agent.ask(method, path, body, { timeoutMs }).then(
     ({ status }) => status,
     () => 0,
   )

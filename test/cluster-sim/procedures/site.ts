@@ -2,9 +2,10 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, beforeAll, test } from 'vitest'
+import { afterAll, beforeAll, expect, test } from 'vitest'
 import { buildBundles, type Edits } from '../host/bundle.ts'
 import type { SimulatedDisk } from '../host/disk/disk.ts'
+import type { File } from '../host/disk/file.ts'
 import { Folder } from '../host/disk/folder.ts'
 import { send, until, type Reply } from '../host/sample-cluster.ts'
 import { simulate } from '../host/simulate.ts'
@@ -12,6 +13,7 @@ import {
   lastRelease,
   type AgentProcess,
   type Bundles,
+  type Exit,
   type Machine,
   type Release,
   type Signal,
@@ -26,8 +28,12 @@ export class Agent {
   readonly #site: Site
   readonly #settings: { node_name: string }
   #process: AgentProcess | undefined
+  /** The log of its last process. */
+  #lines: string[] = []
   /** For all requests. */
-  token = ''
+  token = (): string => ''
+  /** Undefined while it runs. */
+  exit: Exit | undefined
   release: Release = process.env['ON_LAST_RELEASE'] === '1' ? lastRelease : 'current'
 
   constructor(site: Site, name: string, at: number, settings: object) {
@@ -36,16 +42,31 @@ export class Agent {
     this.#settings = { node_name: name, ...settings }
   }
 
+  get name(): string {
+    return this.#settings.node_name
+  }
+
+  /** For its next start. */
+  configure(changes: object): this {
+    Object.assign(this.#settings, changes)
+    return this
+  }
+
   start(changes: object = {}): this {
     const { address, disk } = this.machine
-    const settings = Object.assign(this.#settings, changes)
+    const settings = this.configure(changes).#settings
     disk.write(
       '/etc/agent.json',
       JSON.stringify({ data_dir: '/data', bind_addr: address, client_addr: address, ...settings }),
     )
-    this.#process = this.machine.startAgent(['-config-file=/etc/agent.json'], this.release, (line) =>
-      this.#site.log.push(`${address} ${line}`),
-    )
+    const lines: string[] = (this.#lines = [])
+    const process = this.machine.startAgent(['-config-file=/etc/agent.json'], this.release, (line) => {
+      lines.push(line)
+      this.#site.log.push(`${address} ${line}`)
+    })
+    this.#process = process
+    this.exit = undefined
+    void process.exited.then((exit) => this.#process === process && (this.exit = exit))
     return this
   }
 
@@ -79,7 +100,16 @@ export class Agent {
     return this
   }
 
-  ask(method: string, path: string, body?: string | Buffer, timeoutMs = 30_000): Promise<Reply> {
+  file(path: string): string {
+    return ((this.machine.disk as SimulatedDisk).get(path, 'open') as File).content.toString()
+  }
+
+  ask(
+    method: string,
+    path: string,
+    body?: string | Buffer,
+    { timeoutMs = 30_000, token = this.token() } = {},
+  ): Promise<Reply> {
     const host = this.machine.address
     return send(
       {
@@ -89,7 +119,7 @@ export class Agent {
         method,
         path: `/v1/${path}`,
         headers: {
-          ...(this.token && { 'x-consul-token': this.token }),
+          ...(token && { 'x-consul-token': token }),
           ...(method === 'DELETE' && body && { 'content-length': Buffer.byteLength(body) }),
         },
         signal: AbortSignal.timeout(timeoutMs),
@@ -176,11 +206,18 @@ export class Agent {
     )
   }
 
+  /** Since its last start. */
   logs(text: string): Promise<void> {
-    const isMeant = (line: string) => line.startsWith(`${this.machine.address} `) && line.includes(text)
-    return until(this.#site.world, `${this.#settings.node_name} logs: ${text}`, () =>
-      this.#site.log.some(isMeant),
+    return until(this.#site.world, `${this.name} logs: ${text}`, () =>
+      this.#lines.some((line) => line.includes(text)),
     )
+  }
+
+  /** With an error that contains this text. */
+  async exits(text: string): Promise<void> {
+    await until(this.#site.world, `${this.name} exits: ${text}`, () => this.exit !== undefined)
+    expect(this.exit).toEqual({ code: 1, crash: undefined })
+    expect(this.#lines.slice(-3).join('\n')).toContain(text)
   }
 
   #until(what: string, list: () => Promise<string[]>, expected: string): Promise<void> {

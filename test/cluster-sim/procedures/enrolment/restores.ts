@@ -1,0 +1,81 @@
+/** Backups of a secured cluster. */
+import { expect } from 'vitest'
+import { stopAll } from '../identity/scenes.ts'
+import { ip, type Agent, type Procedure } from '../site.ts'
+import { Secured, webAddress } from './secured.ts'
+
+const backUp = async ({ first }: Secured): Promise<Buffer> => (await first.ask('GET', 'snapshot')).body
+
+function startFrom(backup: Buffer, servers: readonly Agent[]): void {
+  for (const server of servers) {
+    server.wipe().machine.disk.write('/backup', backup)
+    server.start({ bootstrap_snapshot: '/backup' })
+  }
+}
+
+export const restores: Readonly<Record<string, Procedure>> = {
+  async 'hosts return to restored servers, and one that the backup lacks serves its cache'(site) {
+    const cluster = await Secured.found(site)
+    const lasting = await cluster.invite({ Uses: 2 })
+    const saved = await cluster.enrol('saved', 7, lasting)
+    const backup = await backUp(cluster)
+    const [invited, unknown] = [await cluster.enrol('invited', 8, lasting), await cluster.enrol('unknown', 9)]
+    const endLookups = cluster.repeat(async () => {
+      for (const host of [saved, invited, unknown])
+        expect(await cluster.resolve(host), host.name).toBe(webAddress)
+    })
+    await stopAll(cluster.servers)
+    await site.world.sleep(20_000)
+    startFrom(backup, cluster.servers)
+    await cluster.isUp()
+    await cluster.serves(saved, invited)
+    await unknown.raises('not-enrolled')
+    await site.world.sleep(60_000)
+    await cluster.hasHosts('invited saved')
+    await endLookups()
+
+    cluster.hand(await unknown.stop(), await cluster.invite())
+    await cluster.serves(unknown.start())
+  },
+
+  async 'a restore drill with the same key takes no host, even while the servers are down'(site) {
+    const cluster = await Secured.found(site)
+    const host = await cluster.enrol('app', 9)
+    const drill = new Secured(site, { at: [21], key: cluster.keys[0] as string })
+    startFrom(await backUp(cluster), drill.servers)
+    await drill.isUp()
+    await drill.first.write('drill')
+    await host.write('real')
+    // Even a join address that leads to the drill does not count while its own servers answer.
+    await host.stop()
+    host.start({ retry_join: [ip(21)] })
+    await site.world.sleep(40_000)
+    await host.reads('real')
+    await stopAll([host, ...cluster.servers])
+    host.start({ retry_join: [ip(1)] })
+    await site.world.sleep(40_000)
+    await drill.first.hasMembers('s21')
+    for (const server of cluster.servers) server.start()
+    await host.reads('real')
+    await cluster.serves(host)
+    await drill.first.hasMembers('s21')
+  },
+
+  async 'a restore into the running cluster keeps its hosts and removals'(site) {
+    const cluster = await Secured.found(site)
+    const [kept, removed] = [await cluster.enrol('kept', 7), await cluster.enrol('removed', 8)]
+    await kept.write('saved')
+    const backup = await backUp(cluster)
+    await kept.write('later')
+    await removed.stop()
+    await cluster.call('DELETE host/removed?stolen')
+    await cluster.reaches('settled')
+    const later = await cluster.enrol('later', 9)
+    await cluster.call('PUT snapshot', backup)
+    await later.reads('saved')
+    await cluster.serves(kept, later)
+    await cluster.hasHosts('kept later')
+    await removed.start().exits('removed was removed')
+    await kept.hasNodes('kept later s1 s2 s3')
+  },
+}
