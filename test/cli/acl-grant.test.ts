@@ -153,12 +153,12 @@ test('denials prints each row with the command that repairs it', async () => {
   await world.ask('GET /v1/health/service/billing', '', '')
   await world.ask('GET /v1/kv/a', '', 'stale')
   expect((await acl('denials')).stdout.replaceAll(/\b\d+[hms]\b */g, '0s    ')).toBe(
-    `Last  Count  Token            Host  Missing                 Result
-0s    1      aaaaaaaa (shop)  n1    key:read "flags/beta"   refused
+    `Last  Count  Token            Host  Result   Missing
+0s    1      aaaaaaaa (shop)  n1    refused  key:read "flags/beta"
   proconsul acl grant shop -allow=key:read:flags/beta
-0s    1      anonymous        n1    service:read "billing"  empty
+0s    1      anonymous        n1    empty    service:read "billing"
   proconsul acl grant -accessor-id=anonymous -allow=service:read:billing -allow=node_prefix:read:
-0s    1      unknown token    n1                            refused
+0s    1      unknown token    n1    refused
 1 of 1 servers answered. Records begin 0s    ago.\n`,
   )
   const { stdout, stderr } = await acl('denials -accessor-id=unknown -format=json')

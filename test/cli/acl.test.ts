@@ -413,9 +413,9 @@ test('explain names the rule that decides', async () => {
 test('denials shows the shorter rows of a server of 0.11.0', async () => {
   expect((await run('acl', 'denials')).stdout).toBe(
     [
-      'Last  Count  Token      Host  Missing             Result',
-      '      12     4be56c77         key:write "shop/a"  allowed (trial)',
-      '      1      anonymous        operator:read       allowed (trial)\n',
+      'Last  Count  Token      Host  Result           Missing',
+      '      12     4be56c77         allowed (trial)  key:write "shop/a"',
+      '      1      anonymous        allowed (trial)  operator:read\n',
     ].join('\n'),
   )
 })

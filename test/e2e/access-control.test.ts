@@ -80,7 +80,7 @@ test('trial mode, the first token, tokens for agents and programs, then enforcem
   expect(await statusOf(client, secret, 'GET', '/v1/kv/shop/colour')).toBe(200)
   // A server that had no leader for a moment may have passed the request on, and counted it too.
   expect(await proconsul('acl denials')).toMatch(
-    new RegExp(` ${accessor.slice(0, 8)} .* key:read "shop/colour" +allowed \\(trial\\)$`, 'm'),
+    new RegExp(` ${accessor.slice(0, 8)} .* allowed \\(trial\\) +key:read "shop/colour"$`, 'm'),
   )
   const rules = await proconsul(`acl suggest -accessor-id=${accessor}`)
   expect(rules).toContain('key "shop/colour" {\n  policy = "read"\n}')

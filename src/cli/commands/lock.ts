@@ -12,6 +12,7 @@ import { Mutex } from '../lock/mutex.ts'
 import { aborted, pause } from '../lock/pause.ts'
 import { Semaphore } from '../lock/semaphore.ts'
 import { passSignals, programFor, type Program, type RunningProgram } from '../program.ts'
+import { observerHeader } from '../../ports/route.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliEnvironment } from '../environment.ts'
 import { namespaceVariables } from '../namespaces.ts'
@@ -77,7 +78,7 @@ export const lock = agentCommand({
     if (timeout < 0) throw new CliError('Timeout must be positive')
     if (retries < 0) throw new CliError(`Number for 'monitor-retry' must be >= 0`)
     // This only shows that an agent answers. A token that may hold the lock needs no `agent:read`.
-    const self = await api.send('GET', '/v1/agent/self', { accept: 403 })
+    const self = await api.send('GET', '/v1/agent/self', { accept: 403, headers: { [observerHeader]: '1' } })
     if (self.status === 200) api.read(self.body)
     const prefix = (args[0] ?? '').replace(/^\//, '')
     const words = args.slice(1)

@@ -62,11 +62,11 @@ function table(found: readonly Denial[]): string {
     row.Count,
     tokenText(row),
     row.Hosts?.join(', ') ?? '',
-    missingText(row),
     (row.Result ?? 'trial') === 'trial' ? 'allowed (trial)' : (row.Result as string),
+    missingText(row),
   ])
   const [head = '', ...lines] = columns([
-    ['Last', 'Count', 'Token', 'Host', 'Missing', 'Result'],
+    ['Last', 'Count', 'Token', 'Host', 'Result', 'Missing'],
     ...rows,
   ]).split('\n')
   const withCommands = found.map(
