@@ -2,17 +2,23 @@
  * Measures what a real, secured client agent costs three servers, with the same work for each product. This needs root.
  *
  *     CONSUL=FILE node scripts/run.mjs bench/real-hosts.ts [--hosts=40] [--idle=360] [--phases=idle,change,kill] [--release=0.11.0]
- *                                                          [--kills=10] [--changes=40] [--rest=10] [--without=consul] [--together]
+ *                                                          [--kills=10] [--changes=40] [--rest=10] [--without=consul] [--together] [--enrolment]
  *
  * The hosts always start and idle, because the other figures exclude what they would have cost idle. `kill` includes the return.
  * The products run in turn. With `--together`, they run at once, each in its own network namespace, which needs 4 GB for each.
+ * `--enrolment` compares enrolled hosts with those of `auto_encrypt`, instead of products.
  */
 import { findProgram } from '../test/support/find-program.ts'
 import { chosenRelease, ourBundle } from './bundles.ts'
 import { option, textOption } from './option.ts'
 import { inOwnNetwork } from './own-network.ts'
 import { measure, type Plan, type Rows } from './real-hosts/phases.ts'
+import type { Variant } from './real-hosts/secured-product.ts'
 
+const enrolmentVariants: Readonly<Record<string, Variant>> = {
+  Enrolled: { certificates: 'cluster-key' },
+  auto_encrypt: { certificates: 'auto-encrypt' },
+}
 const knownPhases = ['idle', 'change', 'kill']
 
 function readPlan(): Plan {
@@ -34,8 +40,11 @@ function readPlan(): Plan {
 function chosenPrograms(): readonly (readonly [title: string, program: string])[] {
   const without = textOption('without', '').split(',')
   const consul = findProgram('consul')
+  const ours = process.env['PROCONSUL'] ?? ourBundle()
+  if (process.argv.includes('--enrolment'))
+    return Object.keys(enrolmentVariants).map((title) => [title, ours])
   const all = [
-    ['Proconsul', process.env['PROCONSUL'] ?? ourBundle()] as const,
+    ['Proconsul', ours] as const,
     ...Object.entries(chosenRelease()),
     ...(consul ? [['Consul', consul] as const] : []),
   ]
@@ -59,6 +68,7 @@ async function compare({ hosts }: Plan): Promise<void> {
 }
 
 const [, title, program] = /^(.*?)=(.*)/.exec(textOption('inside', '')) ?? []
-if (title && program)
-  process.stdout.write(JSON.stringify(await measure(title, program, readPlan())), () => process.exit())
-else await compare(readPlan())
+if (title && program) {
+  const rows = await measure(title, program, readPlan(), enrolmentVariants[title])
+  process.stdout.write(JSON.stringify(rows), () => process.exit())
+} else await compare(readPlan())

@@ -4,7 +4,7 @@ import { eventually } from '../../test/support/eventually.ts'
 import { BenchCluster } from '../clusters.ts'
 import { median } from '../median.ts'
 import { RealHost } from './real-host.ts'
-import { instancesOf, prepare, securedProduct, serviceOf } from './secured-product.ts'
+import { instancesOf, prepare, securedProduct, serviceOf, type Variant } from './secured-product.ts'
 
 export interface Plan {
   readonly hosts: number
@@ -136,8 +136,8 @@ async function runPhases(run: Run): Promise<Rows> {
   return rows
 }
 
-export async function measure(title: string, program: string, plan: Plan): Promise<Rows> {
-  const product = securedProduct(title.toLowerCase(), program)
+export async function measure(title: string, program: string, plan: Plan, variant?: Variant): Promise<Rows> {
+  const product = securedProduct(title.toLowerCase(), program, variant)
   const [cluster, control] = [
     new BenchCluster(product, net, plan.hosts),
     new BenchCluster(product, controlNet),
@@ -149,7 +149,7 @@ export async function measure(title: string, program: string, plan: Plan): Promi
   const run = { plan, cluster, control, hosts }
   try {
     for (const each of [cluster, control]) each.servers.forEach((server) => each.startAgent(server))
-    await Promise.all([prepare(cluster, hosts), control.leader()])
+    await Promise.all([prepare(cluster, hosts, variant), control.leader()])
     await sleep(2 * plan.restMs)
     return await runPhases(run)
   } finally {
