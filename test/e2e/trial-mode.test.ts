@@ -68,6 +68,7 @@ test('trial mode collects from all servers what a token needs, and suggests a po
       .filter(({ AccessorID }) => AccessorID === created.AccessorID)
       .map(({ Resource, Access, Segment }) => `${Resource}:${Access} ${Segment}`)
     expect(ofShop.toSorted()).toEqual([
+      'acl:read ',
       'key:read shop/colour',
       'key:write shop/colour',
       'node:read consul-1',
