@@ -1,6 +1,7 @@
 /** A server that has set its data aside restarts in-process, so that no cache, watch or stream outlives the state it came from. */
 import { isFailure } from '../base/failure.ts'
 import type { AgentConfig } from '../config/config.ts'
+import { reloaded as withReloaded } from '../config/reload.ts'
 import type { RunningAgent, StartAgent } from './lifecycle.ts'
 
 export function restarting(start: StartAgent): StartAgent {
@@ -13,7 +14,8 @@ export function restarting(start: StartAgent): StartAgent {
 
     const restart = async (): Promise<RunningAgent> => {
       await agent.stop()
-      agent = await start(config, log, reload)
+      // The cluster key of the first start may have been replaced.
+      agent = await start(reloaded ? withReloaded(config, reloaded) : config, log, reload)
       if (reloaded) await agent.reconfigure(reloaded)
       return agent
     }

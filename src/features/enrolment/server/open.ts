@@ -38,7 +38,7 @@ export async function openSecured(agent: SecuredParts, shutdown: Shutdown): Prom
   const place = { datacenter: config.datacenter, domain: config.dns.domain }
   const keys = new ServerKeys(place, record ?? { needed: [], replaced: [] }, keysIn(config))
   const secrets = new OwnSecrets({ keys, dataDir, log: tools.log })
-  await secrets.open()
+  if (!record?.needed.length) await secrets.create()
   shutdown.push(() => secrets.stop())
   tools.log.info(
     `secured by cluster key ${keys.first.fingerprint}; the operator's token is in ${operatorTokenFile(dataDir)}`,

@@ -23,19 +23,18 @@ export class OwnSecrets implements IssuedTokens {
   readonly #saved = new Map<string, string>()
   #saving: Promise<void> = Promise.resolve()
   #isStopped = false
-  #operator: string
+  #operator: string | undefined
   agent = ''
   replication: string
 
   constructor(parts: SecretParts) {
     this.#parts = parts
-    const { clusterKey } = parts.keys.inUse
-    this.#operator = clusterKey.token('operator')
-    this.replication = clusterKey.token('replication')
+    this.replication = parts.keys.inUse.clusterKey.token('replication')
   }
 
-  /** The record must be on disk before any data is. Without it, that would look like an open cluster's. */
-  open(): Promise<void> {
+  /** For a server without data. The record must be on disk first, or that data would look like an open cluster's. */
+  create(): Promise<void> {
+    this.#operator = this.#parts.keys.inUse.clusterKey.token('operator')
     return this.#save()
   }
 
@@ -77,7 +76,7 @@ export class OwnSecrets implements IssuedTokens {
       [operatorTokenFile(dataDir)]: this.#operator,
     }
     for (const [file, text] of Object.entries(texts)) {
-      if (this.#isStopped || this.#saved.get(file) === text) continue
+      if (this.#isStopped || !text || this.#saved.get(file) === text) continue
       await saveSecret(file, `${text}\n`)
       this.#saved.set(file, text)
     }
