@@ -10,9 +10,9 @@ import { withClusters, type BenchAgent, type BenchCluster } from './clusters.ts'
 import { dnsperf, speedOf } from './dns.ts'
 import { load } from './load.ts'
 import { planOf } from './option.ts'
-import { managementToken, titleOf, type Product } from './products.ts'
+import { managementToken, titleOf, withServerSettings, type Product } from './products.ts'
 import { figureOf, inRandomOrder, ratioOf } from './rounds.ts'
-import { prepare } from './scenarios.ts'
+import { registerPatiently } from './wake-ups.ts'
 
 /** Resolves with the requests per second. */
 type Work = (agent: BenchAgent, seconds: number) => Promise<number>
@@ -68,13 +68,19 @@ service_prefix "" { policy = "read" } service_prefix "denied-" { policy = "deny"
 
 /** Fills the registry, and then gives requests without a token only the rules above. */
 async function restricted(cluster: BenchCluster): Promise<Record<Row['at'], BenchAgent>> {
-  await prepare(cluster)
   const agents = { leader: await cluster.leader(), client: await cluster.client() }
   const put = async ({ api }: BenchAgent, path: string, json: object): Promise<string> => {
     const { status, body } = await api.request('PUT', path, { body: JSON.stringify(json) })
     if (status !== 200) throw new Error(`PUT ${path}: ${status} ${body.toString()}`)
     return body.toString()
   }
+  await put(agents.leader, '/v1/kv/read', { value: 'x'.repeat(116) })
+  for (let at = 1; at <= 10; at++)
+    await registerPatiently(agents.leader.api, {
+      Node: `node-${at}`,
+      Address: `10.0.0.${at}`,
+      Service: { Service: 'ten' },
+    })
   await put(agents.leader, '/v1/acl/policy', { Name: 'reader', Rules })
   const made = await put(agents.leader, '/v1/acl/token', { Policies: [{ Name: 'reader' }] })
   const { SecretID: Token } = JSON.parse(made) as { SecretID: string }
@@ -93,7 +99,10 @@ const words = process.argv.slice(2).filter((argument) => !argument.startsWith('-
 const chosen = rows.filter(
   ({ title }) => words.length === 0 || words.some((word) => title.toLowerCase().includes(word)),
 )
-const bundles = bundlesWithAccessControl()
+// A flood must not cause an election.
+const bundles = bundlesWithAccessControl().map((each) =>
+  withServerSettings(each, ['performance { raft_multiplier = 5 }']),
+)
 // The first product once more. Its ratio shows what the run can resolve.
 const products = [...bundles, { ...(bundles[0] as Product), name: 'control' }]
 
