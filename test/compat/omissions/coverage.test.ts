@@ -13,9 +13,9 @@ const routesWithoutCases: Readonly<Record<string, RegExp>> = {
   'They need a second cluster, which the tests of peering have': / \/v1\/peering\//,
   'Only Consul Enterprise has them': / \/v1\/(acl\/oidc\/|namespace)/,
   'Only Proconsul has them':
-    / \/v1\/(agent\/check\/run\/|kv-purge\/|catalog\/override|health\/(gone\/|silence)|operator\/notifications\/test|config-(batch|accept-primary)|connect\/mesh-gateway-modes)$/,
+    / \/v1\/(agent\/check\/run\/|kv-purge\/|operator\/adoption\/|invitation\/?|host\/|catalog\/override|health\/(gone\/|silence)|operator\/notifications\/test|config-(batch|accept-primary)|connect\/mesh-gateway-modes)$/,
   'Only our agents and commands call them':
-    / \/v1\/internal\/(conditions|sync\/|acl\/(explain|usage)|cluster-services\/|consumers\/|connect\/)/,
+    / \/v1\/internal\/(conditions|sync\/|acl\/(explain|usage|denials)|cluster-services\/|consumers\/|connect\/)/,
 }
 
 const fieldsWithoutCases: Readonly<Record<string, RegExp>> = {
