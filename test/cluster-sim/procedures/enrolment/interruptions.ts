@@ -1,5 +1,7 @@
-/** A fault hits the host or the leader at every step of an enrolment. */
+/** A fault hits the host or the leader at every step of an enrolment, and any agent during an operator's work. */
 import { expect } from 'vitest'
+import { newClusterKey } from '../../../../src/features/enrolment/cluster-key.ts'
+import { until } from '../../host/sample-cluster.ts'
 import type { Agent, Procedure, Site } from '../site.ts'
 import { Secured } from './secured.ts'
 
@@ -74,11 +76,57 @@ const interrupt =
     }
   }
 
-export const interruptions: Readonly<Record<string, Procedure>> = Object.fromEntries(
-  (['host', 'leader'] as const).flatMap((victim) =>
-    Object.entries(faults).map(([what, fault]) => [
-      `a host gets one row, one token and one use if the ${victim} ${what} meanwhile`,
-      interrupt(victim, fault),
-    ]),
+const pick = <T>(all: readonly T[]): T => all[Math.floor(Math.random() * all.length)] as T
+
+/** One server and one host at a time have a fault. The operator repeats whatever fails. */
+const operateDuringFaults: Procedure = async (site) => {
+  const { world } = site
+  const cluster = await Secured.found(site)
+  const invitation = await cluster.invite({ Uses: 9 })
+  const stolen = await cluster.enrol('stolen', 9, invitation)
+  const hosts = [await cluster.enrol('h10', 10)]
+  const disturb = (group: readonly Agent[]) =>
+    cluster.repeat(async () => {
+      const target = pick(group)
+      const others = [...hosts, ...cluster.servers].filter((each) => each !== target)
+      const repair = pick(Object.values(faults))(target, others, site)
+      await world.sleep(100 + 8_000 * Math.random())
+      repair()
+      await world.sleep(3_000 * Math.random())
+    })
+  const insist = (what: string, act: () => Promise<unknown>): Promise<void> =>
+    until(world, what, () => act().then(() => true))
+  const enrol = async (at: number): Promise<void> => {
+    await insist('an invitation', async () =>
+      hosts.push(cluster.host(`h${at}`, at, await cluster.invite()).start()),
+    )
+    await insist('its row', () => cluster.call(`GET host/h${at}`))
+  }
+  stolen.machine.powerOff()
+  const ends = [disturb(cluster.servers), disturb(hosts)]
+  const [key, old] = [newClusterKey(), cluster.keys[0] as string]
+  await enrol(11)
+  await insist('the removal', () => cluster.call('DELETE host/stolen?stolen'))
+  await enrol(12)
+  await cluster.giveKeys([key, old])
+  await enrol(13)
+  await cluster.reaches('added')
+  await cluster.giveKeys([key])
+  await cluster.reaches('settled')
+  await enrol(14)
+  for (const end of ends) await end()
+  await cluster.serves(...hosts, ...cluster.servers)
+  await cluster.hasHosts('h10 h11 h12 h13 h14')
+}
+
+export const interruptions: Readonly<Record<string, Procedure>> = {
+  ...Object.fromEntries(
+    (['host', 'leader'] as const).flatMap((victim) =>
+      Object.entries(faults).map(([what, fault]) => [
+        `a host gets one row, one token and one use if the ${victim} ${what} meanwhile`,
+        interrupt(victim, fault),
+      ]),
+    ),
   ),
-)
+  'hosts enrol, one is stolen and the key is replaced during random faults': operateDuringFaults,
+}

@@ -1,6 +1,5 @@
 /** Replacing the cluster key, and datacenters that share it. */
 import { expect } from 'vitest'
-import { newClusterKey } from '../../../../src/features/enrolment/cluster-key.ts'
 import { until } from '../../host/sample-cluster.ts'
 import { stopAll } from '../identity/scenes.ts'
 import { ip, type Agent, type Procedure, type Site } from '../site.ts'
@@ -22,14 +21,6 @@ async function keepWriting(cluster: Secured, hosts: readonly Agent[]): Promise<(
       expect(await cluster.resolve(host, 'web.service.dc1.consul'), host.name).toBe(webAddress)
     }
   })
-}
-
-async function replaceKey(...datacenters: Secured[]): Promise<void> {
-  const [key, old] = [newClusterKey(), datacenters[0]?.keys[0] as string]
-  for (const each of datacenters) await each.giveKeys([key, old])
-  for (const each of datacenters) await each.reaches('added')
-  for (const each of datacenters) await each.giveKeys([key])
-  for (const each of datacenters) await each.reaches('settled')
 }
 
 function refuses({ world }: Site, agent: Agent, token: string): Promise<void> {
@@ -63,7 +54,7 @@ export const keyChanges: Readonly<Record<string, Procedure>> = {
     const [oldToken, unused, stranger] = [cluster.token, await cluster.invite(), cluster.server(4)]
     absent.machine.powerOff()
     const endWrites = await keepWriting(cluster, [present])
-    await replaceKey(cluster)
+    await cluster.replaceKey()
     expect(cluster.token).not.toBe(oldToken)
     for (const agent of [present, ...cluster.servers]) await refuses(site, agent, oldToken)
 
@@ -120,9 +111,8 @@ export const keyChanges: Readonly<Record<string, Procedure>> = {
     const [east, west] = [await primary.enrol('east', 9), await hostIn(secondary)]
     const oldToken = primary.token
     const endWrites = await keepWriting(primary, [east, west])
-    await replaceKey(primary, secondary)
+    await primary.replaceKey(secondary)
     for (const host of [east, west]) await refuses(site, host, oldToken)
-    await secondary.reaches('settled')
     expect(secondary.token).toBe(primary.token)
     await primary.serves(east)
     await secondary.serves(west, await secondary.enrol('new', 20))

@@ -38,6 +38,17 @@ export const restores: Readonly<Record<string, Procedure>> = {
     await cluster.serves(unknown.start())
   },
 
+  async 'a backup from before the key was replaced is restored with the new key'(site) {
+    const cluster = await Secured.found(site)
+    const host = await cluster.enrol('app', 9)
+    const backup = await backUp(cluster)
+    await cluster.replaceKey()
+    await stopAll(cluster.servers)
+    startFrom(backup, cluster.servers)
+    await cluster.reaches('settled')
+    await cluster.serves(host, await cluster.enrol('new', 10))
+  },
+
   async 'a restore drill with the same key takes no host, even while the servers are down'(site) {
     const cluster = await Secured.found(site)
     const host = await cluster.enrol('app', 9)

@@ -157,20 +157,34 @@ export class Secured {
     this.keys = keys
     for (const server of this.servers) {
       server.machine.disk.write(keyFile, keys.join('\n'))
-      await this.call('PUT agent/reload', undefined, server)
+      await until(
+        this.site.world,
+        `${server.name} reloads`,
+        async () => (await server.ask('PUT', 'agent/reload')).status === 200,
+      )
       await this.site.world.sleep(2_000)
     }
   }
 
   /** The replacement of the cluster key has reached this stage, and gossip has one key. */
   reaches(stage: 'added' | 'settled'): Promise<void> {
-    const fingerprint = new ClusterKey(this.keys.at(-1) as string).fingerprint
+    const key = new ClusterKey(this.keys.at(-1) as string)
     return until(this.site.world, `the key is ${stage}`, async () => {
       this.token = this.first.file('/data/operator.token').trim()
-      const expected = { Stage: stage, Fingerprint: fingerprint, ChangingGossipKey: false }
+      expect(this.token).toBe(key.token('operator'))
+      const expected = { Stage: stage, Fingerprint: key.fingerprint, ChangingGossipKey: false }
       expect(await this.call('GET operator/cluster-key')).toMatchObject(expected)
       return true
     })
+  }
+
+  /** In two passes, in this datacenter and then in the others. */
+  async replaceKey(...others: Secured[]): Promise<void> {
+    const [all, key] = [[this, ...others], newClusterKey()]
+    for (const each of all) await each.giveKeys([key, ...each.keys])
+    for (const each of all) await each.reaches('added')
+    for (const each of all) await each.giveKeys([key])
+    for (const each of all) await each.reaches('settled')
   }
 
   /** Returns a function that ends the rounds. It rejects if one has failed. */
