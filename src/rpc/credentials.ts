@@ -213,7 +213,7 @@ export class Credentials implements PeerCredentials {
 
   mayReplicate(certificate: PeerCertificate | undefined): boolean {
     const { datacenter, identities } = this.#parts
-    if (!certificate) return true
+    if (!certificate) return this.guests === undefined
     if (certificate.ext_key_usage?.includes(forServers) === false) return false
     const issuer = `CN=${String(certificate.issuer?.CN)}`
     if (identities.wan?.trusts(issuer)) return false

@@ -171,7 +171,10 @@ export class TlsGate {
       const certificate = socket.getPeerX509Certificate()
       if (!certificate) return 'it has no certificate'
       const check = guests.checkOf(certificate, socket.authorized)
-      return check() ?? { how: 'guest list', check }
+      const refusal = check()
+      // gRPC hides the certificate of any other socket, and the rules behind it would take a host for an unknown agent.
+      socket.authorized = refusal === undefined
+      return refusal ?? { how: 'guest list', check }
     }
     const pool = poolOf(nameOf(socket))
     const cause = socket.authorized ? undefined : causeOf(socket.authorizationError)

@@ -12,11 +12,10 @@ import { seededRandom } from '../../src/base/random.ts'
 import { Secret } from '../../src/base/secret.ts'
 import { startPool, type GossipPool } from '../../src/gossip/index.ts'
 import { apiRequest } from '../../src/ports/request.ts'
-import { raftService } from '../../src/raft/transport/service.ts'
 import { plainText, type OutgoingCredentials } from '../../src/rpc/credentials.ts'
-import { OutgoingStream } from '../../src/rpc/outgoing-stream.ts'
 import { credentialsOf, TestAuthority, TestCertificates, TestRing } from '../rpc/secured.ts'
 import { AgentProcess } from '../support/agent-process.ts'
+import { callRaft } from '../support/server-port.ts'
 import { eventually } from '../support/eventually.ts'
 import { claimNet } from '../support/loopback-net.ts'
 
@@ -98,17 +97,9 @@ async function ask(
 const answers = (status: number, ...request: Parameters<typeof ask>): Promise<unknown> =>
   eventually(`${request[1]} gets ${status}`, async () => (await ask(...request)) === status)
 
-/** Resolves with the reason why the stream ended. */
-const callRaft = (credentials: OutgoingCredentials, at = address): Promise<string> =>
-  new Promise((onEnd) => {
-    const method = { method: raftService.Exchange, metadata: { from: 'a', to: 'b', cluster: 'dc1' } }
-    const place = { address: at, datacenter: 'dc1', credentials, openTimeoutMs: 60_000 }
-    return new OutgoingStream({ ...place, ...method }, { onOpen: () => {}, onMessage: () => {}, onEnd })
-  })
-
 /** Raft refuses the wrong server ID, but only after the caller was admitted. */
 const reachesRaft = async (credentials: OutgoingCredentials): Promise<boolean> =>
-  (await callRaft(credentials)).includes('this is server')
+  (await callRaft(credentials, address)).includes('this is server')
 
 const statusOf = async (method: string, path: string, token: string, body?: object): Promise<number> =>
   (await server.api.request(method, path, { query: `token=${token}`, body: JSON.stringify(body ?? {}) }))

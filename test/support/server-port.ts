@@ -2,7 +2,9 @@
 import { AgentLink } from '../../src/agent/link/index.ts'
 import { silentLogger } from '../../src/base/logger.ts'
 import { apiRequest } from '../../src/ports/request.ts'
+import { raftService } from '../../src/raft/transport/service.ts'
 import type { OutgoingCredentials } from '../../src/rpc/credentials.ts'
+import { OutgoingStream } from '../../src/rpc/outgoing-stream.ts'
 import type { AgentProcess } from './agent-process.ts'
 import { eventually } from './eventually.ts'
 
@@ -29,3 +31,11 @@ export async function hasSecret(
     return (await readSecret(server, credentials)) === value
   })
 }
+
+/** Resolves with the reason why the stream ended. */
+export const callRaft = (credentials: OutgoingCredentials, address: string): Promise<string> =>
+  new Promise((onEnd) => {
+    const method = { method: raftService.Exchange, metadata: { from: 'a', to: 'b', cluster: 'dc1' } }
+    const place = { address, datacenter: 'dc1', credentials, openTimeoutMs: 60_000 }
+    return new OutgoingStream({ ...place, ...method }, { onOpen: () => {}, onMessage: () => {}, onEnd })
+  })

@@ -6,6 +6,8 @@ import { join } from 'node:path'
 import { createServer } from 'node:tls'
 import { gunzipSync } from 'node:zlib'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { AgentLink } from '../../../src/agent/link/index.ts'
+import { silentLogger } from '../../../src/base/logger.ts'
 import { newKeyPair } from '../../../src/base/tls/keys.ts'
 import { newClusterKey } from '../../../src/features/enrolment/cluster-key.ts'
 import { ask, type Answer } from '../../../src/features/enrolment/exchange.ts'
@@ -14,14 +16,18 @@ import {
   parseInvitation,
   type Invitation,
 } from '../../../src/features/enrolment/invitation.ts'
+import { hostKeyFile, readEnrolment, type Enrolment } from '../../../src/features/enrolment/files.ts'
 import { tlsWith } from '../../../src/features/enrolment/secured.ts'
 import { ServerKeys } from '../../../src/features/enrolment/server/server-keys.ts'
+import { reportRequest } from '../../../src/ports/condition-report.ts'
+import { Credentials } from '../../../src/rpc/credentials.ts'
 import { createCertificate } from '../../../src/rpc/certificate.ts'
 import { endlessValidity } from '../../../src/rpc/derived-authority.ts'
-import { run } from '../../support/agent-process.ts'
+import { run, type AgentProcess } from '../../support/agent-process.ts'
 import { eventually } from '../../support/eventually.ts'
 import { ifFull } from '../../support/full.ts'
 import { claimNet } from '../../support/loopback-net.ts'
+import { callRaft } from '../../support/server-port.ts'
 import { invite, lists, operate, operatorToken, SecuredSite } from './secured-site.ts'
 
 const net = await claimNet()
@@ -111,6 +117,24 @@ test('a server with another key receives no secret, and the host goes on to its 
   await host.start()
   await lists(host, 's1 web')
   expect(seen).toEqual({ connections: 1, bytes: 0 })
+})
+
+test("a host's key opens the server port, but neither Raft nor another node's reports", async () => {
+  const { dataDir } = site.agents[1] as AgentProcess
+  const { certificate, authorities, nodeId } = readEnrolment(dataDir) as Enrolment
+  const current = tlsWith({ certificate, authorities, key: readFileSync(hostKeyFile(dataDir), 'utf8') })
+  const credentials = new Credentials({
+    ...invitation,
+    tls: { current, onChange: () => () => {} },
+    identities: { lan: undefined, wan: undefined },
+    encrypts: { incoming: true, outgoing: true },
+  })
+  const address = `${server.host}:8300`
+  expect(await callRaft(credentials, address)).toContain('its certificate is not for a server')
+  const link = new AgentLink({ log: silentLogger, datacenter: 'dc1', credentials })
+  onTestFinished(() => link.close())
+  const reportAs = async (node: string) => (await link.request(address, reportRequest({ id: nodeId, node }, []))).status
+  expect([await reportAs('web'), await reportAs('s1')]).toEqual([200, 403])
 })
 
 test("no log, bundle, backup or script's environment has the key or the invitation", async () => {
