@@ -89,7 +89,7 @@ async function loadNamespaces(
   const { config, nodeId, tools, network, routes, openScope } = basics
   const probe = new NamespaceProbe(routes.classified(role.uncached))
   const withAgentToken = (handler: ClassifiedHandler): ApiHandler =>
-    routes.classified(ownLayers(tokens, handler))
+    routes.classified(ownLayers(tokens, handler, basics.secured?.tokens))
   // A sync writes through the cache of its view, if that is open. Otherwise a program could register a
   // service, and then not find it in DNS.
   const catalogIn = (name: string): ApiHandler => {

@@ -32,6 +32,7 @@ import { exportHandlers } from '../../src/features/peering/server.ts'
 import { meshGatewayHandlers } from '../../src/features/mesh/mesh-gateways/server.ts'
 import { notificationHandlers } from '../../src/features/notifications/server.ts'
 import { webUiHandlers } from '../../src/features/web-ui/server.ts'
+import { withoutKey } from '../../src/features/enrolment/server.ts'
 import { adoptionHandlers } from '../../src/features/adoptions/server.ts'
 import { overrideHandlers } from '../../src/features/overrides/server.ts'
 import * as peeringHandlers from '../../src/features/peering/api/handlers.ts'
@@ -147,6 +148,7 @@ export function registryWorld(
         }),
       overrideHandlers,
       adoptionHandlers,
+      withoutKey,
       peerReadHandlers(registry.namespaces),
       peeringWithoutLinks,
       historyHandlers,

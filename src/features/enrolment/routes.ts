@@ -6,7 +6,7 @@ type Context = handlers.EnrolmentContext
 const { get, put, del } = featureRoutes<typeof handlers, Context>()
 
 export const enrolmentRoutes: readonly FeatureRoute<typeof handlers, Context>[] = sharing(
-  { namespaces: 'shared', scope: 'cluster' },
+  { namespaces: 'shared', scope: 'cluster', exposes: ['/v1/acl/tokens'] },
   [
     ...sharing({ permission: { resource: 'acl', access: 'read' } }, [
       get('/v1/invitations', (api) => api.listInvitations),

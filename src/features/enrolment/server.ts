@@ -1,4 +1,5 @@
 /** The server part in a cluster without a key. With one, the assembly opens `server/open.ts` by name. */
+import type { Handlers } from '../../api/routing/route.ts'
 import { failure } from '../../base/failure.ts'
 import type { FeatureOnServer, ServerPorts } from '../feature.ts'
 import { enrolmentRoutes } from './routes.ts'
@@ -8,7 +9,8 @@ const reason =
 
 const refuse = (): Promise<never> => Promise.reject(failure('api.not-found', { reason }))
 
+export const withoutKey: Handlers<unknown> = () => enrolmentRoutes.map((route) => [route, refuse])
+
 export function open({ config }: ServerPorts): Promise<FeatureOnServer> | undefined {
-  if (config.isSecured) return undefined
-  return Promise.resolve({ handlers: () => enrolmentRoutes.map((route) => [route, refuse]) })
+  return config.isSecured ? undefined : Promise.resolve({ handlers: withoutKey })
 }

@@ -39,6 +39,7 @@ test('hosts enrol, discovery needs no token, and all else does', async () => {
   await Promise.all([web.start(), db.start()])
   await lists(web, 'IP-10-0-0-4.internal db s1 s2 s3')
   expect(web.output).toContain(`in dc1 (cluster key ${fingerprintOfKey(site.key)})`)
+  expect(JSON.stringify(await operate(s1, 'GET /v1/internal/acl/denials'))).not.toContain('"node"')
   for (const path of ['/v1/kv/key', '/v1/acl/bootstrap', '/v1/invitation'])
     expect((await web.api.request('PUT', path)).status, path).toBe(403)
   const secrets = [

@@ -132,6 +132,7 @@ test('only routes about the cluster, its agents and its ACLs are shared', () => 
     '(internal/)?acl/|internal/ui/(oidc-auth-methods|leaders|namespaces)|namespace',
     'status/|operator/|snapshot|coordinate/|catalog/datacenters|internal/(raft/|conditions|consul-agents)',
     'agent/(self|version|host|metrics|monitor|leave|reload|maintenance|members|join/|force-leave/|token/)',
+    'invitation|host',
     '(internal/)?connect/ca/|agent/connect/(ca/roots|authorize)',
   ]
   const shared = routes.all.filter(isSharedRoute)
