@@ -85,13 +85,14 @@ async function openDefaultApi({ basics, tokens, serverFeatures }: Parts, place: 
   const notifications = openNotifications(ports)
   const enrolment = basics.secured?.openServer?.(ports, basics.network)
   const used = [acl, enrolment, consumers, ...declared, notifications].filter((each) => each !== undefined)
+  const handler = registryApi(basics, ports, control, used)
   return {
     notifications,
     control,
     features: [...agentPartsOf(used), { reconfigure: notifications.reconfigure }],
     tasks: [...used, replication],
     fromAgents: consumers.fromAgents,
-    handler: registryApi(basics, ports, control, used),
+    handler: enrolment?.untilFounded(handler) ?? handler,
   }
 }
 

@@ -166,7 +166,8 @@ function bootstrapSnapshot(
   { config, network, resources, tools, readSnapshot: read }: Omit<ServerParts<ServerApi>, 'openApi'>,
   own: { readonly state: StateStore; readonly log: Logger },
 ): BootstrapSnapshot {
-  const settings = { paths: config.bootstrapSnapshot, hasAccessControl: config.acl.enabled }
+  const { bootstrapSnapshot: paths, acl, isSecured } = config
+  const settings = { paths, hasAccessControl: acl.enabled, isSecured }
   const snapshot = new BootstrapSnapshot({
     ...own,
     ...settings,

@@ -6,8 +6,8 @@ import { describe, expect, onTestFinished, test } from 'vitest'
 import { fingerprintOfKey } from '../../src/features/enrolment/cluster-key.ts'
 import { RecordedAgent, runWith, type Answers } from './fake-environment.ts'
 
-async function run(line: string, answers: Answers = {}, headers: Record<string, string> = {}) {
-  const agent = new RecordedAgent(answers, headers)
+async function run(line: string, answers: Answers = {}) {
+  const agent = new RecordedAgent(answers)
   await agent.start()
   onTestFinished(() => agent.stop())
   const result = await runWith(line.split(' '), { environment: { CONSUL_HTTP_ADDR: agent.address } })
@@ -100,17 +100,6 @@ describe('invite create', () => {
   ])('refuses %s before it asks the agent', async (flag, message) => {
     const stderr = expect.stringContaining(message)
     expect(await run(`invite create ${flag}`)).toEqual({ code: 1, stdout: '', stderr, asked: [] })
-  })
-
-  test.each([
-    ['access.not-bootstrapped', 0, 2],
-    ['access.unknown-token', 1, 1],
-    ['raft.outcome-unknown', 1, 1],
-  ])('after %s, exits with %i after %i requests', async (error, code, requests) => {
-    const replies = [[403, 'not now'] as const, created()['PUT /v1/invitation']]
-    const answers = Object.defineProperty({}, 'PUT /v1/invitation', { get: () => replies.shift() })
-    const result = await run('invite create', answers, { 'X-Proconsul-Error': error })
-    expect([result.code, result.asked.length]).toEqual([code, requests])
   })
 
   test('writes the secret to a private file, and not to the terminal', async () => {

@@ -36,6 +36,7 @@ interface Parts {
   readonly paths: SnapshotPaths | undefined
   readonly read: SnapshotFileReader
   readonly hasAccessControl: boolean
+  readonly isSecured?: boolean
   readonly state: StateStore
   readonly servers: Pick<ServerDirectory, 'alive'>
   readonly clock: Clock
@@ -182,7 +183,11 @@ export class BootstrapSnapshot {
   }
 
   #warnOfAccess(): void {
-    const { state, hasAccessControl, log } = this.#parts
+    const { state, hasAccessControl, isSecured, log } = this.#parts
+    if (isSecured)
+      return log.warn(
+        'repeat each "proconsul host remove" and "invite revoke" since the backup, which has undone them',
+      )
     const hasTokens = state.access.all('tokens').run().value.length > 1
     if (hasTokens && !hasAccessControl)
       log.warn(

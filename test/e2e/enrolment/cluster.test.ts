@@ -39,7 +39,7 @@ test('hosts enrol, discovery needs no token, and all else does', async () => {
   await Promise.all([web.start(), db.start()])
   await lists(web, 'IP-10-0-0-4.internal db s1 s2 s3')
   expect(web.output).toContain(`in dc1 (cluster key ${fingerprintOfKey(site.key)})`)
-  expect(JSON.stringify(await operate(s1, 'GET /v1/internal/acl/denials'))).not.toContain('"node"')
+  expect(JSON.stringify(await operate(s1, 'GET /v1/internal/acl/denials'))).not.toContain('anonymous')
   for (const path of ['/v1/kv/key', '/v1/acl/bootstrap', '/v1/invitation'])
     expect((await web.api.request('PUT', path)).status, path).toBe(403)
   const secrets = [
@@ -107,6 +107,7 @@ test('the cluster key is replaced under writes, and a host that was off follows'
   await untilKey({ Stage: 'settled', Fingerprint: fingerprintOfKey(next), ChangingGossipKey: false })
   state.isDone = true
   await writing
+  for (const { output } of servers) expect(output).not.toContain('its cluster key has been replaced')
 
   await absent.start()
   await lists(absent, 'IP-10-0-0-4.internal absent s1 s2 s3')

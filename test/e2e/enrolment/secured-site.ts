@@ -63,7 +63,7 @@ export async function operate<T>(server: AgentProcess, line: string, json?: unkn
 }
 
 export async function invite(server: AgentProcess, terms: object = {}): Promise<string> {
-  await eventually('the cluster is founded', () => operate(server, 'GET /v1/invitations'))
+  await eventually('the cluster has a leader', () => server.get('/v1/status/leader'))
   return (await operate<{ Secret: string }>(server, 'PUT /v1/invitation', terms)).Secret
 }
 

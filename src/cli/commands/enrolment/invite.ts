@@ -1,4 +1,3 @@
-import { setTimeout as sleep } from 'node:timers/promises'
 import type { Invitation, InvitationDefinition, NewInvitation } from '../../../../sdk/src/index.ts'
 import { parseDurationMs } from '../../../base/duration.ts'
 import { printable } from '../../../base/syntax/printable.ts'
@@ -12,7 +11,6 @@ import { minuteOf, onlyArgument } from './text.ts'
 
 const path = '/v1/invitation'
 const { datacenter } = clusterFlags
-const founding = { attemptsMax: 40, pauseMs: 250 }
 
 export const create = agentCommand({
   purpose: 'Creates an invitation, with which client agents enrol in a cluster that has a cluster key.',
@@ -49,7 +47,7 @@ export const create = agentCommand({
       Policies: flags['policy-name'],
     }
     if (out !== undefined) expectNoFile(out)
-    const invitation = await onceFounded(() => putAndWarn<NewInvitation>({ api, cli }, path, definition))
+    const invitation = await putAndWarn<NewInvitation>({ api, cli }, path, definition)
     if (out === undefined) {
       cli.print(`${invitation.Secret}\n`)
       return cli.printError(summary(invitation))
@@ -58,22 +56,6 @@ export const create = agentCommand({
     cli.print(`${summary(invitation)}\n`)
   },
 })
-
-/**
- * A new cluster has a leader a second or two before it has the operator's token. A script that waits for the
- * leader, as Compose's health check does, would be refused. That refusal has no effect, so it is safe to repeat.
- */
-async function onceFounded<T>(request: () => Promise<T>): Promise<T> {
-  for (let attempt = 1; ; attempt++) {
-    try {
-      return await request()
-    } catch (error) {
-      const isEarly = error instanceof CliError && error.errorCode === 'access.not-bootstrapped'
-      if (!isEarly || attempt === founding.attemptsMax) throw error
-    }
-    await sleep(founding.pauseMs)
-  }
-}
 
 function usesOf(text: string | undefined): InvitationDefinition {
   if (text === undefined) return {}

@@ -3,8 +3,10 @@ import { publishTag } from '../../../agent/membership/tags.ts'
 import type { Network } from '../../../agent/network.ts'
 import type { Shutdown } from '../../../base/shutdown.ts'
 import { stopAll } from '../../../base/stop.ts'
+import { withTimeout } from '../../../base/timeout.ts'
 import type { AgentConfig } from '../../../config/config.ts'
 import { settingsOf } from '../../../config/feature-settings.ts'
+import type { Layer } from '../../../ports/route.ts'
 import { readRemains } from '../../../server/raft-group/recovery.ts'
 import type { FeatureOnServer, ServerPorts } from '../../feature.ts'
 import { operatorTokenFile } from '../files.ts'
@@ -20,11 +22,15 @@ import { Ledger } from './ledger.ts'
 import { listedMembers } from './listed-members.ts'
 import { OwnSecrets } from './own-secrets.ts'
 import type { Parts } from './parts.ts'
+import { askOwnServers } from './reports.ts'
 import { followSalts } from './salts.ts'
 import { ServerKeys } from './server-keys.ts'
 import { expiringInvitations, sweep } from './sweeper.ts'
 
-export type OpenOnServer = (ports: ServerPorts, network: Network) => FeatureOnServer
+export type OpenOnServer = (
+  ports: ServerPorts,
+  network: Network,
+) => FeatureOnServer & { readonly untilFounded: Layer }
 
 const keysIn = (config: AgentConfig): string[] =>
   settingsOf(config, enrolmentSettings).clusterKeys.map((key) => key.reveal())
@@ -63,17 +69,19 @@ interface ServerParts extends ServerPorts {
   readonly guests: Guests
 }
 
-function openServer(parts: ServerParts): FeatureOnServer {
+function openServer(parts: ServerParts): ReturnType<OpenOnServer> {
   const { config, tools, conditions, registry, nodeId, network, keys, secrets, guests } = parts
   const ledger = new Ledger(registry)
   const log = tools.log.child({ area: 'server' })
   const early = { config, nodeId, registry, ledger, keys, network, clock: tools.clock, log }
   const opened = Promise.withResolvers<Parts>()
+  const founded = Promise.withResolvers<void>()
   let all: Parts
   // This follows the state while the log is replayed, so that gossip and the first requests begin with the right secrets.
   const follow = (): void => {
     keys.follow(ledger.security)
     guests.changes.notify()
+    if (ledger.security) founded.resolve()
   }
   guests.ledger = ledger
   ledger.onChange(follow)
@@ -88,12 +96,21 @@ function openServer(parts: ServerParts): FeatureOnServer {
         route,
         async (call) => route.handler(handlers)({ ...core, ...(await opened.promise) }, call),
       ]),
+    // A new cluster has a leader a moment before it has its tokens. Scripts that wait for that leader would be denied.
+    untilFounded: (next) => (request) =>
+      ledger.security || request.route.needsNoState
+        ? next(request)
+        : withTimeout(tools.clock, config.holdMs, founded.promise).then(() => next(request)),
     catalogMembers: (pool) => listedMembers(pool, early),
     whileServer({ pool }) {
       opened.resolve((all = { ...early, pool }))
       const entrance = new Entrance(all)
-      guests.admitNewcomer = (socket) => void entrance.serve(socket)
-      const publish = (): void => publishTag(pool, generationTag, keys.state && String(keys.state.generation))
+      guests.entrance = (socket) => void entrance.serve(socket)
+      const publish = (): void => {
+        publishTag(pool, generationTag, keys.state && String(keys.state.generation))
+        // Shows the others this server's certificate from a new key; see `Guests`.
+        if (keys.authorities.length > 1) void askOwnServers(all)
+      }
       publish()
       return stopAll([keys.changes.add(publish), followSalts(all)])
     },

@@ -18,7 +18,7 @@ export interface Report {
 }
 
 export const answerServer = async (parts: Parts, question: unknown): Promise<readonly Report[]> =>
-  (question as Question).about === 'datacenter' ? ofDatacenter(parts) : [own(parts)]
+  (question as Question).about === 'datacenter' ? askOwnServers(parts) : [own(parts)]
 
 export const askServer = (parts: Parts, address: string, node = ''): Promise<readonly Report[]> =>
   askAny(parts, [address], { node, datacenter: parts.config.datacenter })
@@ -31,7 +31,7 @@ export async function askAllServers(parts: Parts): Promise<readonly Report[]> {
     const addresses = datacenters.clusters(name)?.[0]?.servers.map(({ address }) => address) ?? []
     return askAny(parts, addresses, { node: '', datacenter: name })
   })
-  return (await Promise.all([ofDatacenter(parts), ...asked])).flat()
+  return (await Promise.all([askOwnServers(parts), ...asked])).flat()
 }
 
 function own({ config: { nodeName: node, datacenter }, keys, registry }: Parts): Report {
@@ -41,7 +41,7 @@ function own({ config: { nodeName: node, datacenter }, keys, registry }: Parts):
   return { node, datacenter, keys: keys.fingerprints, needed: keys.record.needed, cluster, state }
 }
 
-async function ofDatacenter(parts: Parts): Promise<readonly Report[]> {
+export async function askOwnServers(parts: Parts): Promise<readonly Report[]> {
   const { registry, network, nodeId } = parts
   const others = registry.raft().servers.filter(({ id }) => id !== nodeId)
   const asked = others.map(({ id, node, address }) =>
