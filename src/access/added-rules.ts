@@ -44,13 +44,30 @@ function widestFirst(a: Right, b: Right): number {
   return Number(b.isPrefix) - Number(a.isPrefix) || a.name.length - b.name.length
 }
 
+const ruleFor = (rule: Rule, rules: RuleSet): Rule | undefined =>
+  rule.isPrefix ? rules.covering(rule) : rules.deciding(rule.resource, 'write', rule.name)
+
+/** A rule of a token's other policies that would grant less once `after` has replaced `before`. */
+export function narrowedRule(
+  { before, after }: Record<'before' | 'after', Policy>,
+  others: readonly Policy[],
+  namespace: string,
+): Rule | undefined {
+  const setWith = (own: Policy): RuleSet => new RuleSet(merge([rulesIn([own, ...others], namespace)]))
+  const [old, next] = [setWith(before), setWith(after)]
+  for (const rule of rulesIn([after], namespace)) {
+    const [had, has = rule] = [ruleFor(rule, old), ruleFor(rule, next)]
+    if (had && had.level !== 'deny' && !grants(has, had.level)) return had
+  }
+  return undefined
+}
+
 function helps(right: Right, present: RuleSet): boolean {
-  const { resource, level, name, isPrefix } = right
-  const rule = isPrefix ? present.covering(right) : present.deciding(resource, level, name)
+  const rule = ruleFor(right, present)
   if (!rule) return true
   // For the same name, a deny wins anyway.
   const isFinal = rule.level === 'deny' && !rule.isImplied && headOf(rule) === headOf(right)
-  return !grants(rule, level) && !isFinal
+  return !grants(rule, right.level) && !isFinal
 }
 
 /** One rule decides about a service and its intentions, so a new one repeats the half that is not meant to change. */

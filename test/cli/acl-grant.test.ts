@@ -117,6 +117,25 @@ test('a grant to a token adds one policy, and no rule that would narrow its righ
 })
 
 test.each([
+  ['key_prefix "flags/" { policy = "write" }', 'key:read:flags/beta', 'Policies', 1],
+  ['key_prefix "flags/" { policy = "write" }', 'key_prefix:read:flags/b', 'Roles', 1],
+  ['key_prefix "flags/" { policy = "write" }', 'key:write:flags/beta', 'Policies', 0],
+  ['key_prefix "flags/" { policy = "write" }', 'key_prefix:read:flags/', 'Policies', 0],
+  ['service_prefix "" { policy = "read" intentions = "write" }', 'service:write:a', 'Policies', 1],
+  ['operator = "write"', 'mesh:read', 'Policies', 1],
+])('if a token also has %s, a grant of %s through its %s exits with %i', async (Rules, right, link, code) => {
+  await acl('grant shop')
+  const before = await policy()
+  const links = { Policies: [{ Name: 'app-shop' }, { Name: 'ops' }], Roles: [{ Name: 'both' }] }
+  await world.ask('PUT /v1/acl/policy', { Name: 'ops', Rules })
+  await world.ask('PUT /v1/acl/role', { Name: 'both', Policies: links.Policies })
+  await world.ask('PUT /v1/acl/token', { [link]: links[link as keyof typeof links] })
+  const stderr = code === 0 ? '' : expect.stringContaining('would take rights from the token')
+  expect(await acl(`grant shop -allow=${right}`)).toMatchObject({ code, stderr })
+  expect((await policy()).Rules === before.Rules).toBe(code === 1)
+})
+
+test.each([
   ['grant', 'Give either the name'],
   ['grant shop -accessor-id=anonymous', 'Give either the name'],
   ['grant shop/eu', 'Invalid name "shop/eu"'],
@@ -172,6 +191,8 @@ test.each([
   'flags/beta',
   '配置/开关',
   'a b',
+  'config/application,dev/a',
+  '%{if}\b\f\u007f',
   `it's "$(touch pwned)" \`touch pwned\`; touch pwned & \\`,
   '"quoted"',
   'a\ntouch pwned\u001b[2J\u009b\u202e',

@@ -1,5 +1,5 @@
 /** Writes the policy of `acl grant`, and checks what its tokens may do afterwards. */
-import { withRights, type Right } from '../../../access/added-rules.ts'
+import { narrowedRule, withRights, type Right } from '../../../access/added-rules.ts'
 import { isBuiltIn } from '../../../access/built-in.ts'
 import { explain } from '../../../access/explain.ts'
 import { labelText, rankedBlocks, type NamedPolicy } from '../../../access/policy.ts'
@@ -55,7 +55,20 @@ export async function planOf(grant: Grant): Promise<Plan> {
     throw new CliError(
       `A block for ${namespace} would take away the rights of the block ${labelText(closest)} there; add the right to that block instead`,
     )
+  if (before) await refuseNarrowing(grant, before, rules)
   return { before, rules }
+}
+
+/** The tokens of an application may have further policies, and a longer prefix here would decide instead of theirs. */
+async function refuseNarrowing(grant: Grant, before: Policy, Rules: string): Promise<void> {
+  const change = { before: parsed(before), after: parsed({ ...before, Rules }) }
+  for (const [id, others] of await otherPoliciesByToken(grant, before)) {
+    const rule = narrowedRule(change, others, grant.namespace ?? defaultNamespace)
+    if (rule)
+      throw new CliError(
+        `The new rules would take rights from the token ${id}, which also has the rule ${ruleText(rule)}; grant that access too, or give the right to one token with -accessor-id`,
+      )
+  }
 }
 
 /** In each round at least one of the parallel runs succeeds. */
@@ -108,16 +121,16 @@ export async function otherPolicies(api: AgentApi, accessorId: string, name: str
 /** Logins create thousands of tokens, but few combinations of policies. */
 const tokensCheckedMax = 20
 
-/** One sentence for each right that a rule of this policy, or of another policy of its tokens, overrides. */
-export async function overridden(
-  grant: Grant,
-  policy: PolicyText,
-  rights: readonly Right[],
-): Promise<string[]> {
-  const { api, namespace } = grant
-  const tokens =
-    policy.ID === '' ? [] : await api.get<readonly Token[]>('/v1/acl/tokens', { policy: policy.ID })
-  const kinds = Map.groupBy(tokens, (each) =>
+/** For one token of each kind that has the policy, directly or through a role. */
+async function otherPoliciesByToken(
+  { api }: Grant,
+  { ID, Name }: PolicyText,
+): Promise<ReadonlyMap<string, readonly NamedPolicy[]>> {
+  if (ID === '') return new Map()
+  const roles = await api.get<readonly { ID: string }[]>('/v1/acl/roles', { policy: ID })
+  const queries = [{ policy: ID }, ...roles.slice(0, tokensCheckedMax).map((each) => ({ role: each.ID }))]
+  const tokens = await Promise.all(queries.map((query) => api.get<Token[]>('/v1/acl/tokens', query)))
+  const kinds = Map.groupBy(tokens.flat(), (each) =>
     exactText([
       each.Policies,
       each.Roles,
@@ -126,9 +139,19 @@ export async function overridden(
       each.TemplatedPolicies,
     ]),
   )
-  const samples = [...kinds.values()].slice(0, tokensCheckedMax).map(([first]) => (first as Token).AccessorID)
-  const others = await Promise.all(samples.map((id) => otherPolicies(api, id, policy.Name)))
-  const problems = [grant.others, ...others].flatMap((policies) =>
+  const ids = [...kinds.values()].slice(0, tokensCheckedMax).map(([first]) => (first as Token).AccessorID)
+  return new Map(await Promise.all(ids.map(async (id) => [id, await otherPolicies(api, id, Name)] as const)))
+}
+
+/** One sentence for each right that a rule of this policy, or of another policy of its tokens, overrides. */
+export async function overridden(
+  grant: Grant,
+  policy: PolicyText,
+  rights: readonly Right[],
+): Promise<string[]> {
+  const { namespace } = grant
+  const others = await otherPoliciesByToken(grant, policy)
+  const problems = [grant.others, ...others.values()].flatMap((policies) =>
     rights.flatMap((right) => {
       const asked = { ...right, access: right.level, isBelow: right.isPrefix, namespace }
       const { allowed, decidedBy } = explain(asked, [parsed(policy), ...policies], 'deny')
