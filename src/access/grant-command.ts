@@ -50,13 +50,17 @@ export function grantCommand(
     'proconsul acl grant',
     isAnonymous ? '-accessor-id=anonymous' : (application ?? `-accessor-id=${accessorId}`),
     ...(namespace === undefined ? [] : [`-namespace=${namespace}`]),
-    allowFlag(right),
+    allowFlag(isForAllIntentions(right) ? { ...right, name: '', isBelow: true } : right),
     ...(lacksNodes ? ['-allow=node_prefix:read:'] : []),
   ].join(' ')
 }
 
+/** No rule for the name `*` allows that. */
+const isForAllIntentions = ({ resource, access, name }: Use): boolean =>
+  resource === 'intention' && access === 'write' && name === '*'
+
 /** As in a policy: `key`, or `key_prefix`. */
-export const kindOf = ({ resource, access, isBelow }: Use): string =>
+const kindOf = ({ resource, access, isBelow }: Use): string =>
   (isBelow || access === 'list') && !isPlain(resource) ? `${resource}_prefix` : resource
 
 /**
@@ -69,5 +73,7 @@ function allowFlag(right: Use): string {
   const escaped = right.name.replaceAll(/[^\p{L}\p{N} _./,:@+=-]/gu, (char) =>
     char.replaceAll(/[^]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`),
   )
-  return escaped === right.name && !escaped.includes(' ') ? `${start}:${escaped}` : `'${start}:"${escaped}"'`
+  if (escaped !== right.name || escaped.includes(' ')) return `'${start}:"${escaped}"'`
+  // In PowerShell, a comma makes a list, whose items may become arguments of their own.
+  return escaped.includes(',') ? `'${start}:${escaped}'` : `${start}:${escaped}`
 }

@@ -94,13 +94,14 @@ interface Matches {
 async function find(
   { registry }: RegistryContext,
   search: Search,
-  { rights: { authorizer }, isForDns }: Pick<ExecuteOptions, 'rights' | 'isForDns'>,
+  { rights, isForDns }: Pick<ExecuteOptions, 'rights' | 'isForDns'>,
 ): Promise<Matches> {
   const query = instancesOf(registry.state, search, isForDns)
   await runSteps(query.prepare?.() ?? [])
   const all = query.run().value
   const awaitedPeer = query.peering?.()?.isAwaited ? search.peer : undefined
-  const shown = authorizer ? await visibleInstances.partFor(all, authorizer) : all
+  const shown = rights.authorizer ? await visibleInstances.partFor(all, rights.authorizer) : all
+  if (shown.length === 0 && search.peer === undefined) rights.noteLookup('service', search.service)
   return { instances: await filterInSteps(shown, wanted(search)), isPartial: shown !== all, awaitedPeer }
 }
 

@@ -27,10 +27,12 @@ const listed = async (query = '', secret = management): Promise<Row[]> =>
   (await world.ask(`GET /v1/internal/acl/denials${query}`, '', secret)).json as Row[]
 
 const [nodes, services] = ['node_prefix "" { policy = "read" }', 'service_prefix "" { policy = "read" }']
+const intention = '/v1/connect/intentions/exact?source=a&destination='
 const txn = (Verb: string, Key: string): object => [{ KV: { Verb, Key } }]
 
 test.each<[string, string, string, object?]>([
   ['GET /v1/kv/flags/beta', '', 'refused -allow=key:read:flags/beta'],
+  ['GET /v1/kv/a,-spring', '', "refused '-allow=key:read:a,-spring'"],
   ['PUT /v1/kv/a', '', 'refused -allow=key:write:a'],
   ['DELETE /v1/kv/a/?recurse', '', 'refused -allow=key_prefix:write:a/'],
   ['PUT /v1/txn', '', 'refused -allow=key:write:a', txn('set', 'a')],
@@ -50,6 +52,8 @@ test.each<[string, string, string, object?]>([
   ['GET /v1/health/service/billing', nodes + services, ''],
   ['GET /v1/kv/a/?recurse', 'key_prefix "a/" { policy = "read" }', ''],
   ['GET /v1/kv/absent', 'key "absent" { policy = "read" }', ''],
+  [`PUT ${intention}b`, '', 'refused -allow=intention:write:b', { Action: 'allow' }],
+  [`PUT ${intention}*`, '', 'refused -allow=intention_prefix:write:', { Action: 'allow' }],
   ['GET /v1/acl/tokens', '', 'refused'],
   ['GET /v1/operator/usage', '', 'refused'],
   ['GET /v1/operator/keyring', '', 'refused'],
@@ -63,6 +67,16 @@ test.each<[string, string, string, object?]>([
   expect(rows.map((row) => `${row['Result'] as string}${flags(row)}`).join()).toBe(expected)
   for (const row of rows) expect(row).toMatchObject({ AccessorID, Count: 1, Hosts: ['n1'] })
 })
+
+test.each(['/v1/query/q/execute', '/v1/internal/query/q'])(
+  'a prepared query that %s finds empty is listed for the token that it ran with',
+  async (path) => {
+    const { AccessorID, SecretID } = await tokenWith(nodes)
+    await world.ask('POST /v1/query', { Name: 'q', Token: SecretID, Service: { Service: 'billing' } })
+    await world.ask(`GET ${path}`, '', '')
+    expect(await listed()).toMatchObject([{ AccessorID, Result: 'empty', Segment: 'billing', Count: 1 }])
+  },
+)
 
 test('a caller without a token is offered discovery, and nothing more', async () => {
   for (const line of ['GET /v1/catalog/node/a', 'GET /v1/kv/a']) await world.ask(line, '', '')
@@ -139,14 +153,16 @@ test('filters select by token, host and age', async () => {
 test('the rows of all servers are merged, and those that do not answer are named', async () => {
   const other = aclWorld({ nodeName: 'n2' })
   const raft = world.registry.raft()
-  const servers = ['n1', 'n2', 'old', 'down'].map((node) => ({ ...raft.servers[0]!, node }))
-  world.registry.raft = () => ({ ...raft, servers })
+  const servers = ['n1', 'n2', 'old', 'down'].map((node) => ({ ...raft.servers[0]!, node, id: `id-${node}` }))
+  for (const each of [world, other]) each.registry.raft = () => ({ ...raft, servers })
   world.registry.otherServers = [other.api, (request) => other.api({ ...request, path: '/v1/absent' })]
   for (const each of [world, other]) await each.ask('GET /v1/kv/a', '', '')
   expect(await world.ask('GET /v1/internal/acl/denials')).toMatchObject({
     json: [{ Count: 2, Hosts: ['n2', 'n1'] }],
     headers: { 'X-Proconsul-Servers-Answered': '2', 'X-Proconsul-Servers-Missing': 'old,down' },
   })
+  const { SecretID } = await tokenWith('acl = "read"')
+  expect(JSON.stringify(await world.ask('GET /v1/internal/acl/denials', '', SecretID))).not.toMatch(/down|n1/)
 })
 
 describe.each(['enforced', 'trial'])('a viewer, with ACLs %s,', (mode) => {
@@ -174,7 +190,7 @@ describe.each(['enforced', 'trial'])('a viewer, with ACLs %s,', (mode) => {
 
   test('sees no name with only acl:read, and cannot guess a host', async () => {
     const { text, rows, secret } = await seenBy('acl = "read"')
-    expect(text).not.toMatch(/secret|open/)
+    expect(text).not.toMatch(/secret|open|n1/)
     expect(rows).toMatchObject([{ Segment: '<hidden>', Hidden: true, Count: 3, Hosts: ['<hidden>'] }])
     expect(await listed('?node=secret-host', secret)).toEqual([])
     expect(text.includes('"Incomplete":true')).toBe(mode === 'trial')

@@ -20,8 +20,8 @@ import { permissionOf } from './questions.ts'
 
 /** What one server has, as far as the viewer may see it. */
 interface Part {
-  /** Its node name. */
-  readonly server: string
+  /** Its ID, because the viewer may not be allowed to read its name. */
+  readonly server: string | undefined
   readonly rows: readonly DenialRow[]
   readonly dropped: number
   /** How far back its rows reach. */
@@ -61,7 +61,7 @@ export const readOwnDenials = (context: AclContext, call: Call): ApiReply => jso
 
 /** The filters come after the hiding, or they would tell a viewer whether a guessed host is right. */
 function partOf(context: AclContext, { query, rights }: Call): Part {
-  const { acl, denials, clock } = context
+  const { acl, denials, clock, registry } = context
   const [accessorId, node, since] = ['accessor', 'node', 'since'].map((name) => query.first(name))
   const sinceMs = since ? parseDurationMs(since) : retentionMs
   if (sinceMs === undefined || sinceMs <= 0)
@@ -74,7 +74,8 @@ function partOf(context: AclContext, { query, rights }: Call): Part {
     .map((row) => names.row(withRegisteredName(context, row)))
     .filter(({ hosts }) => !node || hosts.some((host) => foldCase(host) === foldCase(node)))
   const spanMs = Math.min(clock.nowMs() - startMs, retentionMs)
-  return { server: acl.nodeName, rows: merged(rows), dropped: table.dropped, spanMs }
+  const server = registry.raft().servers.find((each) => each.node === acl.nodeName)?.id
+  return { server, rows: merged(rows), dropped: table.dropped, spanMs }
 }
 
 /** Lookups ignore case, and DNS even loses it. But a rule for `orders` would not reveal the service `Orders`. */
@@ -98,7 +99,7 @@ export async function listDenials(context: AclContext, call: Call): Promise<ApiR
   const { registry } = context
   const parts = [partOf(context, call), ...(await otherParts(context, call))]
   const names = new NameFilter(call.rights.authorizer)
-  const missing = registry.raft().servers.filter(({ node }) => !parts.some(({ server }) => server === node))
+  const missing = registry.raft().servers.filter(({ id }) => !parts.some(({ server }) => server === id))
   const nowMs = registry.nowMs()
   const rows = merged(parts.flatMap((part) => part.rows)).toSorted((a, b) => a.ageMs - b.ageMs)
   return jsonReply(
