@@ -23,6 +23,7 @@ import {
   firstAgentOf,
   observerHeader,
   omissionsHeader,
+  xdsObserverValue,
   type ClassifiedRequest,
   type RoutePermission,
 } from '../ports/route.ts'
@@ -64,10 +65,15 @@ export interface AccessControl {
 
 const originOf = (request: ApiRequest): Origin => ({ host: firstAgentOf(request), secret: tokenOf(request) })
 
-/** The web UI and some commands try reads that they can do without. Nobody needs a right for those. */
+/** The web UI, xDS and some commands try reads that they can do without. But xDS needs its services and nodes. */
+function isOptional({ route, headers }: ClassifiedRequest, { right }: Denial): boolean {
+  const observer = headers[observerHeader]
+  if (route.isWrite || observer === undefined) return false
+  return observer !== xdsObserverValue || (right?.resource !== 'service' && right?.resource !== 'node')
+}
+
 export function noteDenial({ denials }: AccessControl, request: ClassifiedRequest, denial: Denial): void {
-  const isOptional = !request.route.isWrite && observerHeader in request.headers
-  if (isOptional) return
+  if (isOptional(request, denial)) return
   const origin = originOf(request)
   denials?.note(denial, origin)
   // An HTTP thread may repeat an empty response for hours, and the row would look old.

@@ -233,6 +233,8 @@ export const socketHeader = 'x-proconsul-socket'
 
 /** Set by clients that only display data, such as the web UI. Their reads do not count as use. */
 export const observerHeader = 'x-proconsul-observer'
+/** Its value on the reads that xDS makes for its clients. */
+export const xdsObserverValue = 'xds'
 
 /** Whether only the leader can handle the request. This includes most writes, and data that only the leader has. */
 export function needsLeader(request: ClassifiedRequest): boolean {

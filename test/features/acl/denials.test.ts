@@ -4,6 +4,7 @@ import { Usage } from '../../../src/access/usage.ts'
 import { silentLogger as log } from '../../../src/base/logger.ts'
 import { Denials } from '../../../src/features/acl/denials/recorder.ts'
 import { reportDenials } from '../../../src/features/acl/denials/reports.ts'
+import { unrecorded } from '../../../src/features/mesh/xds/consumers.ts'
 import { unknownTokenDenial } from '../../../src/ports/denials.ts'
 import type { Lease } from '../../../src/ports/lease.ts'
 import { apiRequest, type ApiHandler } from '../../../src/ports/request.ts'
@@ -113,6 +114,12 @@ test('a read that the web UI only tries leaves no row, but its write does', asyn
   const headers = { 'x-proconsul-observer': '1' }
   for (const method of ['GET', 'PUT']) await world.ask(`${method} /v1/kv/a`, '', '', { headers })
   expect(await listed()).toMatchObject([{ Access: 'write' }])
+})
+
+test('of the reads that xDS makes for a client, those of services leave a row', async () => {
+  for (const path of ['/v1/health/service/billing', '/v1/peerings'])
+    await unrecorded(world.api)(apiRequest('GET', path))
+  expect(await listed()).toMatchObject([{ Result: 'empty', Segment: 'billing' }])
 })
 
 test('a refusal that a server takes back once it has caught up leaves no row', async () => {

@@ -1,7 +1,7 @@
 /** Records each xDS client as a consumer of what it calls. The underlying queries are shared, and cannot identify their clients. */
 import type { Stop } from '../../../base/stop.ts'
 import type { ApiHandler } from '../../../ports/request.ts'
-import { observerHeader } from '../../../ports/route.ts'
+import { observerHeader, xdsObserverValue } from '../../../ports/route.ts'
 import type { XdsObserver, XdsRead } from '../../feature.ts'
 import { metadataKeys } from '../grpc/bootstrap.ts'
 import type { MeshWatch, ProxyState, UpstreamState, WatchRequest } from '../watch/proxy-state.ts'
@@ -17,7 +17,7 @@ interface Parts {
 export const unrecorded =
   (api: ApiHandler): ApiHandler =>
   (request) =>
-    api({ ...request, headers: { ...request.headers, [observerHeader]: 'true' } })
+    api({ ...request, headers: { ...request.headers, [observerHeader]: xdsObserverValue } })
 
 /** gRPC reports a peer as `HOST:PORT`, even for IPv6, or as `unknown`. */
 export const addressOfPeer = (peer: string): string => /^\[?(.+?)\]?:\d+$/.exec(peer)?.[1] ?? ''
