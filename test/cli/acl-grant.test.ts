@@ -135,6 +135,21 @@ test.each([
   expect((await policy()).Rules === before.Rules).toBe(code === 1)
 })
 
+test('a grant in a secondary datacenter does not write an old replica of the token back', async () => {
+  const { json } = await world.ask('PUT /v1/acl/token', { Description: 'old' })
+  const path = `/v1/acl/token/${(json as Record<string, string>)['AccessorID']}`
+  const { ask } = world
+  const replica = await ask(`GET ${path}`)
+  await ask(`PUT ${path}`, { Description: 'edited' })
+  const replies: Record<string, typeof replica> = {
+    [`GET ${path}`]: replica,
+    'GET /v1/acl/replication': { ...replica, body: Buffer.from('{"SourceDatacenter":"dc1"}') },
+  }
+  world.ask = async (line, ...rest) => replies[line] ?? ask(line, ...rest)
+  expect(await acl(`grant -accessor-id=${path.slice(-36)} -spring`)).toMatchObject({ code: 0 })
+  expect((await ask(`GET ${path}`)).json).toMatchObject({ Description: 'edited', Policies: [{}] })
+})
+
 test.each([
   ['grant', 'Give either the name'],
   ['grant shop -accessor-id=anonymous', 'Give either the name'],

@@ -140,7 +140,9 @@ async function targetOf(
 
 async function attach(grant: Grant, accessorId: string, { ID }: Policy): Promise<void> {
   const path = `/v1/acl/token/${accessorId}`
-  const token = await grant.api.get<Token>(path)
+  const near = await grant.api.get<Token>(path)
+  // Writing back an old replica would undo the edits since.
+  const token = near.Local ? near : await grant.api.get<Token>(path, grant.inPrimary)
   const { Policies = [] } = token
   if (!Policies.some((each) => each.ID === ID))
     await putAndWarn(grant, path, { ...token, Policies: [...Policies, { ID }] })
