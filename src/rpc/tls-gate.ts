@@ -7,6 +7,7 @@ import { constants } from 'node:crypto'
 import type { Socket } from 'node:net'
 import type { SecureContext, Server, TlsOptions, TLSSocket } from 'node:tls'
 import type { Logger } from '../base/logger.ts'
+import { rawSocketOf } from '../base/node-internals/sockets.ts'
 import { stopAll } from '../base/stop.ts'
 import { createTlsServer } from '../base/tls/sockets.ts'
 import { fingerprintOf, poolOf, type PoolName } from './agent-name.ts'
@@ -54,6 +55,8 @@ export class TlsGate {
   readonly #tls: Server
   readonly #open = new Map<Socket, Origin>()
   readonly #closing = new WeakSet<Socket>()
+  /** The certificates that were in force when each handshake began. */
+  readonly #beganWith = new WeakMap<Socket, SecureContext | undefined>()
 
   constructor(parts: GateParts) {
     this.#parts = parts
@@ -94,6 +97,7 @@ export class TlsGate {
   /** `start`: the first bytes. The socket is paused. */
   take(socket: Socket, start: Buffer): void {
     socket.unshift(start)
+    this.#beganWith.set(socket, this.#parts.credentials.incoming)
     if (start[0] === handshakeByte) this.#tls.emit('connection', socket)
     else if (this.#parts.credentials.isClosed()) this.#refuse(socket, noTls)
     else this.#admit(socket, { how: 'plain text' })
@@ -170,6 +174,9 @@ export class TlsGate {
     if (guests) {
       const certificate = socket.getPeerX509Certificate()
       if (!certificate) return 'it has no certificate'
+      // Otherwise a caller could delay its handshake until its key has been dropped, and then stay.
+      if (socket.authorized && this.#beganWith.get(rawSocketOf(socket)) !== credentials.incoming)
+        return 'the cluster key changed during the handshake; it will try again'
       const check = guests.checkOf(certificate, socket.authorized)
       const refusal = check()
       // gRPC hides the certificate of any other socket, and the rules behind it would take a host for an unknown agent.

@@ -1,0 +1,76 @@
+/** Who gets through the gate of a secured server, with real TLS. */
+import { once } from 'node:events'
+import { connect, createServer, type AddressInfo, type Socket } from 'node:net'
+import { expect, onTestFinished, test } from 'vitest'
+import { silentLogger } from '../../../src/base/logger.ts'
+import { connectTls } from '../../../src/base/tls/sockets.ts'
+import { newClusterKey } from '../../../src/features/enrolment/cluster-key.ts'
+import { Guests } from '../../../src/features/enrolment/server/guests.ts'
+import { ServerKeys } from '../../../src/features/enrolment/server/server-keys.ts'
+import type { TlsSettings } from '../../../src/ports/tls.ts'
+import { Credentials } from '../../../src/rpc/credentials.ts'
+import { TlsGate } from '../../../src/rpc/tls-gate.ts'
+import { contextOptions } from '../../../src/rpc/tls-options.ts'
+import { place } from './world.ts'
+
+const [old, next] = [newClusterKey(), newClusterKey()]
+const keysOf = (...texts: string[]): ServerKeys => new ServerKeys(place, { needed: [], replaced: [] }, texts)
+
+/** The gate sends each admitted connection's bytes back. */
+async function openGate(keys: ServerKeys): Promise<(tls: TlsSettings) => Socket> {
+  const credentials = new Credentials({
+    ...place,
+    tls: keys,
+    guests: new Guests(keys),
+    identities: { lan: undefined, wan: undefined },
+    encrypts: { incoming: true, outgoing: true },
+  })
+  const gate = new TlsGate({
+    credentials,
+    log: silentLogger,
+    handshakeMs: 60_000,
+    handshakes: { finish: (_, admit) => admit() },
+    admit: (socket) => socket.pipe(socket),
+  })
+  onTestFinished(gate.start())
+  const server = createServer((socket) =>
+    socket.once('data', (start: Buffer) => gate.take(socket.pause(), start)),
+  )
+  onTestFinished(() => void server.close())
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  return (tls) => {
+    const socket = connectTls({
+      ...contextOptions(tls),
+      socket: connect((server.address() as AddressInfo).port, '127.0.0.1'),
+      servername: 'server.dc1.consul',
+      ALPNProtocols: ['h2'],
+      rejectUnauthorized: false,
+    })
+    onTestFinished(() => void socket.destroy())
+    return socket.on('error', () => {})
+  }
+}
+
+const isAdmitted = (socket: Socket): Promise<boolean> =>
+  new Promise((resolve) => {
+    if (socket.destroyed) return resolve(false)
+    socket.once('data', () => resolve(true)).once('close', () => resolve(false))
+    socket.write('ping')
+  })
+
+test('dropping a key closes the connections that rely on it, and no others', async () => {
+  const keys = keysOf(next, old)
+  const call = await openGate(keys)
+  const sockets = [old, next, newClusterKey()].map((key) => call(keysOf(key).current))
+  expect(await Promise.all(sockets.map(isAdmitted))).toEqual([true, true, false])
+  keys.read([next])()
+  expect(await Promise.all(sockets.map(isAdmitted))).toEqual([false, true, false])
+})
+
+test('a key that is dropped during the handshake opens no connection', async () => {
+  const keys = keysOf(next, old)
+  const socket = (await openGate(keys))(keysOf(old).current)
+  // The server has chosen whom to trust, but has not yet read the caller's certificate.
+  socket.once('secureConnect', keys.read([next]))
+  expect(await isAdmitted(socket)).toBe(false)
+})
