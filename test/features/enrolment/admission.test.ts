@@ -1,11 +1,16 @@
 import { expect, test } from 'vitest'
 import type { Answer } from '../../../src/features/enrolment/exchange.ts'
 import { healthCheck } from '../../../src/state/catalog/serf-health.ts'
+import type { LocalRegistry } from '../../support/local-registry.ts'
 import { hourMs, newHost, outcomeOf, World, type Host } from './world.ts'
 
 const fleet = { Unlimited: true, TTL: '24h', Ephemeral: true, NodePrefix: 'web-' }
 
-function register({ registry }: World, name: string, { id = '', hasAgent = false } = {}): void {
+function register(
+  { registry }: { registry: LocalRegistry },
+  name: string,
+  { id = '', hasAgent = false } = {},
+): void {
   const node = { id, name, address: '10.0.0.9', taggedAddresses: undefined, meta: undefined }
   const checks = hasAgent ? [healthCheck(true)] : []
   registry.apply({ type: 'register', node, skipNodeUpdate: false, service: undefined, checks })
@@ -58,6 +63,8 @@ const declined: [string, RegExp, Case][] = [
   ['another name than -node', /is for db, not web/, applying('web', { Node: 'db' })],
   ['another prefix', /is for db-…, not web/, applying('web', { NodePrefix: 'db-' })],
   ['a name with a control character', /printable/, applying('web\n')],
+  // The log would store another name, which a second host may have.
+  ['a name with half a character', /printable/, applying('web\ud800')],
   ["a host's name in other case", /taken.*host remove WEB.*-node=WEB/, applying('WEB', {}, besideWeb)],
   ["a server's name, even with -node", /name of a server/, applying('S1', { Node: 's1' })],
   ["an external node's name", /taken.*deregister/, applying('db', {}, (world) => register(world, 'db'))],
@@ -69,6 +76,20 @@ const declined: [string, RegExp, Case][] = [
       register(world, 'db', { id: host.nodeId })
       return () => world.ask(host, invitation)
     },
+  ],
+  [
+    "an external node's ID, whose node it would replace",
+    /db has its node ID/,
+    async (world) => {
+      const [host, invitation] = [newHost('web'), await world.invite({ Node: 'web' })]
+      register(world, 'db', { id: host.nodeId })
+      return () => world.ask(host, invitation)
+    },
+  ],
+  [
+    "an external node's name in another namespace",
+    /taken.*deregister/,
+    applying('db', {}, ({ others }) => register({ registry: others.get('team')! }, 'db')),
   ],
   [
     'a node that the leader is about to remove',

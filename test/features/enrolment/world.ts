@@ -55,10 +55,12 @@ export class World {
   readonly ledger = new Ledger(this.registry)
   readonly keys = new ServerKeys(place, { needed: [], replaced: [] }, [this.key])
   readonly members = new Map<string, PoolMember>()
+  readonly others = new Map([['team', new LocalRegistry(level11)]])
   readonly parts = {
     config: { ...place, dns: place, primaryDatacenter: 'dc1', nodeName: 's1' },
     nodeId: 's1',
     registry: this.registry,
+    namespaces: { others: () => this.others },
     ledger: this.ledger,
     keys: this.keys,
     network: { datacenters: { others: () => [] } },
@@ -91,7 +93,9 @@ export class World {
   async call<T>(name: keyof typeof handlers, target = '', body?: object): Promise<T> {
     const [rest, query = ''] = target.split('?')
     const call = { rest, query: new QueryString(query), request: apiRequest('PUT', '/', body) } as Call
-    return JSON.parse(String((await handlers[name](this.parts as handlers.EnrolmentContext, call)).body)) as T
+    return JSON.parse(
+      String((await { ...handlers }[name](this.parts as handlers.EnrolmentContext, call)).body),
+    ) as T
   }
 
   async invite(terms: object = {}): Promise<Invitation> {

@@ -20,6 +20,8 @@ export interface Surroundings {
   readonly hosts: Pick<Hosts, 'get' | 'find' | 'where'>
   readonly nowMs: number
   holder(): Holder
+  /** The name of the catalog's node with the applicant's ID. Registering that ID would replace it. */
+  readonly twin: string | undefined
   isGone(host: HostRow): boolean
 }
 
@@ -80,13 +82,12 @@ function judgeName(
   around: Surroundings,
 ): Verdict {
   const { id, isEphemeral, policies } = invitation
-  const [replaces, twin] = [around.hosts.find('name', foldCase(name)), around.hosts.find('nodeId', nodeId)]
+  const replaces = around.hosts.find('name', foldCase(name))
+  const twin = around.hosts.find('nodeId', nodeId)?.name ?? around.twin ?? name
   const [holder, consumes] = [around.holder(), !former]
   if (holder === 'server') return refused(`${name} is the name of a server; choose another with -node`)
-  if (twin && twin !== replaces)
-    return refused(
-      `${twin.name} has its node ID; delete its file node-id, or run "proconsul host remove ${twin.name}"`,
-    )
+  if (foldCase(twin) !== foldCase(name))
+    return refused(`${twin} has its node ID; delete its file node-id, or remove ${twin} from the cluster`)
   const origin = { invitation: id, enrolledAt: around.nowMs, isEphemeral, policies, removedAt: undefined }
   const admit: Verdict = {
     kind: 'admit',

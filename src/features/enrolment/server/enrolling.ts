@@ -1,5 +1,6 @@
 /** Collects the facts for `judge`, and turns its verdict into a change. */
 import { isSameSecret } from '../../../base/tls/same-secret.ts'
+import { isExternalNode } from '../../../state/catalog/agent-nodes.ts'
 import { serfHealth } from '../../../state/catalog/serf-health.ts'
 import { foldCase } from '../../../state/topics.ts'
 import type { Application } from '../exchange.ts'
@@ -12,11 +13,8 @@ import { hostToken, tokenIn } from './tokens.ts'
 /** A host that has just enrolled is not a member yet. */
 const joinMs = 60_000
 
-export function verdictOn(
-  { registry, ledger, keys, pool }: Parts,
-  application: Application,
-  key: string,
-): Verdict {
+export function verdictOn(parts: Parts, application: Application, key: string): Verdict {
+  const { registry, ledger, keys, pool } = parts
   const { name, nodeId, invitation: claimed, voucher } = application
   const named = claimed && ledger.invitations.get(claimed.id)
   const hasSecret = isSameSecret(registry.hashOf(claimed?.secret ?? ''), named?.secretHash ?? '')
@@ -29,15 +27,20 @@ export function verdictOn(
     const member = memberOf(host, pool)
     return member ? member.status !== 'alive' : nowMs > (host.enrolledAt ?? 0) + joinMs
   }
-  const around = { hosts: ledger.hosts, nowMs, isGone, holder: () => holderOf(registry, name) }
+  const twin = registry.state.catalog.nodeById(nodeId)?.name
+  const around = { hosts: ledger.hosts, nowMs, isGone, twin, holder: () => holderOf(parts, name) }
   return judge({ name, nodeId, key, invitation: hasSecret ? named : undefined, former }, around)
 }
 
-function holderOf(registry: Parts['registry'], name: string): Holder {
+function holderOf({ registry, namespaces }: Parts, name: string): Holder {
   if (registry.raft().servers.some(({ node }) => foldCase(node) === foldCase(name))) return 'server'
-  if (!registry.state.catalog.nodeRecord(name)) return undefined
-  const checks = registry.state.nodeChecks(name).run().value
-  return checks.some(({ id, isFromConsul }) => id === serfHealth && !isFromConsul) ? 'former agent' : 'node'
+  const root = registry.state.catalog
+  // A host's token can write the nodes of its name in all namespaces.
+  if ([...namespaces.others().values()].some(({ state }) => isExternalNode(state.catalog, name, root)))
+    return 'node'
+  if (!root.nodeRecord(name)) return undefined
+  const health = root.check(name, serfHealth)
+  return health && !health.isFromConsul ? 'former agent' : 'node'
 }
 
 export const hasToken = ({ registry, ledger }: Parts, { token, clusterKey }: HostRow): boolean =>

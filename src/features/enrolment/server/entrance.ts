@@ -60,7 +60,7 @@ export class Entrance {
 
   async answer(application: Application, key: string): Promise<Answer> {
     const { registry, ledger, keys } = this.#parts
-    if (!/^\P{Cc}{1,255}$/u.test(application.name) || !isUuid(application.nodeId))
+    if (!/^[^\p{Cc}\p{Cs}]{1,255}$/u.test(application.name) || !isUuid(application.nodeId))
       return refused('a host needs a node ID, and a name of at most 255 printable characters; set -node')
     const cluster = registry.state.metadata('cluster-id')
     if (!cluster || !ledger.security || keys.gossipKeys.length === 0)

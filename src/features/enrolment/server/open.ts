@@ -70,10 +70,10 @@ interface ServerParts extends ServerPorts {
 }
 
 function openServer(parts: ServerParts): ReturnType<OpenOnServer> {
-  const { config, tools, conditions, registry, nodeId, network, keys, secrets, guests } = parts
+  const { config, tools, conditions, registry, namespaces, nodeId, network, keys, secrets, guests } = parts
   const ledger = new Ledger(registry)
   const log = tools.log.child({ area: 'server' })
-  const early = { config, nodeId, registry, ledger, keys, network, clock: tools.clock, log }
+  const early = { config, nodeId, registry, namespaces, ledger, keys, network, clock: tools.clock, log }
   const opened = Promise.withResolvers<Parts>()
   const founded = Promise.withResolvers<void>()
   let all: Parts
