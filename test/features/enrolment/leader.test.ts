@@ -1,3 +1,4 @@
+import { X509Certificate } from 'node:crypto'
 import { expect, test } from 'vitest'
 import { hostsPolicyId, operatorAccessorId, replicationAccessorId } from '../../../src/access/built-in.ts'
 import { anonymousAccessorId } from '../../../src/base/failure.ts'
@@ -5,10 +6,11 @@ import { ClusterKey, fingerprintOfKey, newClusterKey } from '../../../src/featur
 import type { Granted } from '../../../src/features/enrolment/exchange.ts'
 import { listedMembers } from '../../../src/features/enrolment/server/listed-members.ts'
 import { nextMove, stageOf } from '../../../src/features/enrolment/server/rotation.ts'
+import { ServerKeys } from '../../../src/features/enrolment/server/server-keys.ts'
 import { expiringInvitations } from '../../../src/features/enrolment/server/sweeper.ts'
 import { agentTokens, tokenIn } from '../../../src/features/enrolment/server/tokens.ts'
 import type { Security } from '../../../src/features/enrolment/tables.ts'
-import { hourMs, World, type Host } from './world.ts'
+import { hourMs, place, World, type Host } from './world.ts'
 
 const dayMs = 24 * hourMs
 const fleet = { Unlimited: true, Permanent: true, Ephemeral: true }
@@ -160,6 +162,34 @@ test('a new key below the old one certifies nothing', async () => {
   const { certificate } = keys.current
   keys.read([key, newClusterKey()])()
   expect(keys.current.certificate).toBe(certificate)
+})
+
+test('a new server that has the keys in the wrong order never certifies the replaced one', async () => {
+  const world = await World.found()
+  const next = newClusterKey()
+  world.keys.read([next, world.key])()
+  for (let passes = 0; passes < 3; passes++) await world.pass()
+  const added = new ServerKeys(place, { needed: [], replaced: [] }, [world.key, next])
+  added.follow(world.ledger.security)
+  const chain = added.current.certificate?.match(/-----BEGIN[^]+?END CERTIFICATE-----/g) ?? []
+  expect(chain.map((pem) => new X509Certificate(pem).subject)).toEqual([
+    'CN=Proconsul server',
+    `CN=Proconsul cluster key ${fingerprintOfKey(next)}`,
+  ])
+  expect(added.first.fingerprint).toBe(fingerprintOfKey(next))
+})
+
+test('a removal deletes a token that an operator has edited', async () => {
+  const world = await World.found()
+  await world.enrol('web', await world.invite())
+  const token = tokenIn(world.registry, world.ledger.hostNamed('web')!.token)!
+  world.registry.apply({
+    type: 'change-access',
+    set: { tokens: [{ ...token, nodeIdentities: [] }] },
+    remove: {},
+  })
+  await world.call('removeHost', 'web')
+  expect(world.hostTokens).toEqual([])
 })
 
 // Each report is "KEYS/NEEDED". An empty one is a server or a datacenter that does not answer.

@@ -193,7 +193,8 @@ export async function removeHost(context: Context, { rest: name, query }: Call):
       ledger.hostNamed(name) ?? removed.toSorted((a, b) => b.modifyIndex - a.modifyIndex)[0] ?? noHost(name)
     // It may have a second token, which was replaced but has not expired yet.
     const own = agentTokens(registry).filter(
-      ({ nodeIdentities }) => nodeIdentities[0]?.nodeName === host.name,
+      ({ accessorId, nodeIdentities }) =>
+        accessorId === host.token || nodeIdentities[0]?.nodeName === host.name,
     )
     const hosts = [{ ...host, removedAt: host.removedAt ?? registry.nowMs() }]
     const removal = { hosts, remove: { tokens: own.map(({ accessorId }) => accessorId) } }

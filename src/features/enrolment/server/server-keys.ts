@@ -113,6 +113,10 @@ export class ServerKeys implements TlsSource {
       this.authority(key),
     )
     if (this.#state) this.#record = { needed, replaced: succession.map(({ from }) => from) }
+    // A server without data could not refuse a replaced key in the first line. Its successor must never certify it.
+    const rank = ({ clusterKey }: Authority): number =>
+      Number(this.#record.replaced.includes(clusterKey.fingerprint))
+    this.#authorities = this.#authorities.toSorted((a, b) => rank(a) - rank(b))
     const keys = [...new Set([this.inUse, ...this.#authorities])].map(({ clusterKey }) => clusterKey)
     this.keyrings.lan.replace([...this.gossipKeys, ...keys.map((key) => key.lanKey(this.#place.datacenter))])
     this.keyrings.wan.replace(keys.map(({ wanKey }) => wanKey))
