@@ -69,12 +69,6 @@ function founding(parts: Parts): Change {
   const change = repairs(parts, { clusterKey, ...gossip, serverToken: '', succession: [] }) as Change
   if (!isPrimary(parts)) return change
   const tokens = [...(change.tokens ?? []), derivedToken('operator', keys.inUse.clusterKey, registry)]
-  const anonymous = tokenIn(registry, anonymousAccessorId)
-  // Discovery needs no token, since an empty answer would look like an outage. A restored backup with ACLs has decided that already.
-  if (anonymous && registry.state.access.bootstrappedAt === 0) {
-    const templatedPolicies = [{ templateName: 'builtin/dns', name: '', datacenters: [] }]
-    tokens.push(withHashes({ ...anonymous, templatedPolicies }, registry))
-  }
   return { ...change, tokens, bootstraps: true }
 }
 
@@ -86,9 +80,16 @@ function repairs(parts: Parts, row: NonNullable<Change['security']>): Change | u
   const tokens = own ? [own] : []
   if (isPrimary(parts) && key && !tokenIn(registry, replicationAccessorId))
     tokens.push(derivedToken('replication', key, registry))
+  const { access } = registry.state
+  const isNew = isPrimary(parts) && access.bootstrappedAt === 0 && !registry.state.metadata('acl-secondary')
+  const anonymous = isNew ? tokenIn(registry, anonymousAccessorId) : undefined
+  // Discovery needs no token, since an empty answer would look like an outage. A restored backup with ACLs has decided that already.
+  const templatedPolicies = [{ templateName: 'builtin/dns', name: '', datacenters: [] }]
+  if (anonymous) tokens.push(withHashes({ ...anonymous, templatedPolicies }, registry))
   const policies = isPrimary(parts) ? missingPolicies(registry) : []
   if (tokens.length + policies.length === 0) return undefined
-  return { security: { ...row, serverToken: own?.accessorId ?? row.serverToken }, tokens, policies }
+  const security = { ...row, serverToken: own?.accessorId ?? row.serverToken }
+  return { security, tokens, policies, bootstraps: anonymous !== undefined }
 }
 
 const news = {

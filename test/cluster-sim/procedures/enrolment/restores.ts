@@ -1,7 +1,7 @@
 /** Backups of a secured cluster. */
 import { expect } from 'vitest'
 import { stopAll } from '../identity/scenes.ts'
-import { ip, type Agent, type Procedure } from '../site.ts'
+import { ip, type Agent, type Procedure, type Site } from '../site.ts'
 import { Secured, webAddress } from './secured.ts'
 
 const backUp = async ({ first }: Secured): Promise<Buffer> => (await first.ask('GET', 'snapshot')).body
@@ -13,7 +13,39 @@ function startFrom(backup: Buffer, servers: readonly Agent[]): void {
   }
 }
 
+/** It has the key `key`, and the node `app`. */
+async function openBackup(site: Site): Promise<Buffer> {
+  const open = [site.single('old', 30).start(), site.client('app', 31, [30]).start()] as const
+  await open[0].hasNodes('app old')
+  await open[0].write('open')
+  const { body } = await open[0].ask('GET', 'snapshot')
+  await stopAll(open)
+  return body
+}
+
+async function servesOpenData(cluster: Secured): Promise<void> {
+  await cluster.isUp()
+  await cluster.registerWeb()
+  const host = await cluster.enrol('app', 9)
+  await host.reads('open')
+  cluster.token = ''
+  expect(await host.json('catalog/service/web')).toHaveLength(1)
+  for (const path of ['kv/key', 'acl/bootstrap']) expect((await host.ask('PUT', path)).status, path).toBe(403)
+}
+
 export const restores: Readonly<Record<string, Procedure>> = {
+  async "a secured cluster starts from an open one's backup"(site) {
+    const cluster = new Secured(site, { at: [1] })
+    startFrom(await openBackup(site), cluster.servers)
+    await servesOpenData(cluster)
+  },
+
+  async "an open cluster's backup is restored into a running secured one"(site) {
+    const cluster = await Secured.found(site, { at: [1] })
+    await cluster.call('PUT snapshot', await openBackup(site))
+    await servesOpenData(cluster)
+  },
+
   async 'hosts return to restored servers, and one that the backup lacks serves its cache'(site) {
     const cluster = await Secured.found(site)
     const lasting = await cluster.invite({ Uses: 2 })
