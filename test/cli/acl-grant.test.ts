@@ -38,7 +38,11 @@ const policy = async (name = 'app-shop') =>
   (await world.ask(`GET /v1/acl/policy/name/${name}`)).json as Record<'ID' | 'Rules', string>
 const edit = async (change: (rules: string) => string) => {
   const before = await policy()
-  await world.ask(`PUT /v1/acl/policy/${before.ID}`, { ...before, Rules: change(before.Rules) })
+  await world.ask(`PUT /v1/acl/policy/${before.ID}`, {
+    ...before,
+    Rules: change(before.Rules),
+    Datacenters: ['dc1'],
+  })
 }
 const tokenCount = async () => ((await world.ask('GET /v1/acl/tokens')).json as unknown[]).length
 const statusOf = async (secret: string, line: string, body?: object) =>
@@ -86,7 +90,7 @@ test('a grant keeps what was added or removed by hand', async () => {
   expect((await acl('grant -dry-run shop -allow=event:write:deploy')).stdout).toBe(expected)
   expect(await policy()).toMatchObject({ Rules })
   await acl('grant shop -allow=event:write:deploy')
-  expect(await policy()).toMatchObject({ Rules: expected })
+  expect(await policy()).toMatchObject({ Rules: expected, Datacenters: ['dc1'] })
 })
 
 test('a rule that overrides a right is named, also in another policy of a token', async () => {
@@ -133,6 +137,15 @@ test.each([
   const stderr = code === 0 ? '' : expect.stringContaining('would take rights from the token')
   expect(await acl(`grant shop -allow=${right}`)).toMatchObject({ code, stderr })
   expect((await policy()).Rules === before.Rules).toBe(code === 1)
+})
+
+test('a grant adds no block that would displace the one for a prefix of namespaces', async () => {
+  const Rules = 'namespace_prefix "d" { key "a" { policy = "read" } }'
+  await world.ask('PUT /v1/acl/policy', { Name: 'own', Rules })
+  const { json } = await world.ask('PUT /v1/acl/token', { Policies: [{ Name: 'own' }] })
+  const { AccessorID } = json as Record<string, string>
+  const { stderr } = await acl(`grant -accessor-id=${AccessorID} -namespace=dev -spring`)
+  expect(stderr).toContain('would take away the rights of the block namespace_prefix "d"')
 })
 
 test('a grant in a secondary datacenter does not write an old replica of the token back', async () => {

@@ -1,5 +1,6 @@
 import { beforeEach, describe, expect, test } from 'vitest'
 import { clientRowsMax } from '../../../src/access/denial-table.ts'
+import { markOf, policyNameOf } from '../../../src/access/grant-command.ts'
 import { Usage } from '../../../src/access/usage.ts'
 import { silentLogger as log } from '../../../src/base/logger.ts'
 import { Denials } from '../../../src/features/acl/denials/recorder.ts'
@@ -170,6 +171,48 @@ test('the rows of all servers are merged, and those that do not answer are named
   })
   const { SecretID } = await tokenWith('acl = "read"')
   expect(JSON.stringify(await world.ask('GET /v1/internal/acl/denials', '', SecretID))).not.toMatch(/down|n1/)
+})
+
+test.each<[string, string | undefined, string]>([
+  ['shop', undefined, 'shop'],
+  ['shop cart', undefined, '-accessor-id=ID'],
+  ['shop cart@dev', 'dev', 'cart -namespace=dev'],
+  ['shop', 'dev', '-accessor-id=ID -namespace=dev'],
+  ['shop@@renamed', undefined, '-accessor-id=ID'],
+])('a token of %s that lacks a key in %s is offered a grant to %s', async (owners, namespace, target) => {
+  const Policies = owners.split(' ').map((owner) => {
+    const [name = '', place, renamed] = owner.split('@')
+    const application = { name, namespace: place || undefined }
+    return { Name: renamed ?? policyNameOf(application), Description: markOf(application) }
+  })
+  for (const policy of Policies) await world.ask('PUT /v1/acl/policy', policy)
+  const { json } = await world.ask('PUT /v1/acl/token', { Policies: Policies.map(({ Name }) => ({ Name })) })
+  const accessorId = (json as Row)['AccessorID'] as string
+  const right = { resource: 'key', access: 'read', name: 'a', namespace } as const
+  world.denials.note({ accessorId, result: 'refused', right })
+  const Command = `proconsul acl grant ${target.replace('ID', accessorId)} -allow=key:read:a`
+  expect(await listed()).toMatchObject([{ Command }])
+})
+
+test('rights in default show neither the name nor the hosts of another namespace', async () => {
+  const right = { resource: 'key', access: 'read', name: '', isBelow: true, namespace: 'team' } as const
+  world.denials.note({ accessorId: 'other', result: 'empty', right })
+  const { SecretID } = await tokenWith(`acl = "read" ${nodes}`)
+  expect(await listed('', SecretID)).toMatchObject([{ Namespace: '<hidden>', Hosts: ['<hidden>'] }])
+})
+
+test('a service is listed under its registered name, for those who may read that', async () => {
+  await world.ask('PUT /v1/catalog/register', {
+    Node: 'a',
+    Address: '10.0.0.1',
+    Service: { Service: 'Orders' },
+  })
+  await world.ask('GET /v1/health/service/orders', '', '')
+  const { SecretID } = await tokenWith('acl = "read" service "orders" { policy = "read" }')
+  expect([await listed(), await listed('', SecretID)]).toMatchObject([
+    [{ Segment: 'Orders' }],
+    [{ Hidden: true }],
+  ])
 })
 
 describe.each(['enforced', 'trial'])('a viewer, with ACLs %s,', (mode) => {
