@@ -3,6 +3,7 @@ import type { ApiResponse } from '../../../api/client/client.ts'
 import { formatDurationMs } from '../../../base/duration.ts'
 import { anonymousAccessorId, unknownAccessorId } from '../../../base/failure.ts'
 import { printable } from '../../../base/syntax/printable.ts'
+import { CliError } from '../../cli-error.ts'
 import { columns } from '../../columns.ts'
 import { wholeId } from './ids.ts'
 import { recordCommand } from './record-command.ts'
@@ -44,9 +45,11 @@ export const denials = recordCommand({
   errorPrefix: 'Error listing denials',
   async find({ flags: { 'accessor-id': id, node, since }, api }) {
     const accessor = id && id !== unknownAccessorId ? await wholeId(api, 'token', id) : id
-    const { body, headers } = await api.send('GET', '/v1/internal/acl/denials', {
-      query: { accessor, node, since },
-    })
+    const { body, headers } = await api
+      .send('GET', '/v1/internal/acl/denials', {
+        query: { accessor, node, since },
+      })
+      .catch(withoutTrialAdvice)
     return { rows: api.read<readonly Denial[]>(body), footer: coverage(headers) }
   },
   text: ({ rows, footer }) => `${rows.length === 0 ? 'No denials.' : table(rows)}\n${footer}`.trimEnd(),
@@ -55,6 +58,14 @@ export const denials = recordCommand({
     return rows
   },
 })
+
+/** A server of 0.11.0 advises trial mode, which would stop enforcing ACLs. */
+function withoutTrialAdvice(error: unknown): never {
+  if (!(error instanceof CliError) || !error.message.includes('recorded only in trial mode')) throw error
+  throw new CliError(
+    'The server that answered runs 0.11.0, which records no denials; upgrade it, or ask an upgraded server with -http-addr',
+  )
+}
 
 function table(found: readonly Denial[]): string {
   const rows = found.map((row) => [
