@@ -113,6 +113,32 @@ const declined: [string, RegExp, Case][] = [
     },
   ],
   [
+    "a host's key with another node ID",
+    /enrolled as web.*empty its data directory/,
+    async (world) => {
+      const host = await besideWeb(world)
+      return () => world.ask({ ...host, nodeId: newHost('web').nodeId })
+    },
+  ],
+  [
+    "a dead host's name, with its invitation that is not ephemeral",
+    /taken/,
+    async (world) => {
+      const invitation = await world.invite({ Uses: 2 })
+      await world.enrol('web', invitation, 'failed')
+      return () => world.ask(newHost('web'), invitation)
+    },
+  ],
+  [
+    'a forgotten host from -node, whose name another has taken',
+    /taken/,
+    async (world) => {
+      const host = await forgotten(world, { Ephemeral: true, Node: 'web-1' })
+      await world.enrol('web-1', await world.invite())
+      return () => world.ask(host)
+    },
+  ],
+  [
     'a removed host, even with a new invitation',
     /^removed/,
     async (world) => {

@@ -1,17 +1,22 @@
 /** Who gets through the gate of a secured server, with real TLS. */
+import { X509Certificate } from 'node:crypto'
 import { once } from 'node:events'
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net'
 import { expect, onTestFinished, test } from 'vitest'
 import { silentLogger } from '../../../src/base/logger.ts'
+import { newKeyPair } from '../../../src/base/tls/keys.ts'
 import { connectTls } from '../../../src/base/tls/sockets.ts'
 import { newClusterKey } from '../../../src/features/enrolment/cluster-key.ts'
 import { Guests } from '../../../src/features/enrolment/server/guests.ts'
 import { ServerKeys } from '../../../src/features/enrolment/server/server-keys.ts'
 import type { TlsSettings } from '../../../src/ports/tls.ts'
+import { clientAuthorityName, fingerprintOf } from '../../../src/rpc/agent-name.ts'
+import { createCertificate } from '../../../src/rpc/certificate.ts'
 import { Credentials } from '../../../src/rpc/credentials.ts'
+import { endlessValidity } from '../../../src/rpc/derived-authority.ts'
 import { TlsGate } from '../../../src/rpc/tls-gate.ts'
 import { contextOptions } from '../../../src/rpc/tls-options.ts'
-import { place } from './world.ts'
+import { newHost, place, World } from './world.ts'
 
 const [old, next] = [newClusterKey(), newClusterKey()]
 const keysOf = (...texts: string[]): ServerKeys => new ServerKeys(place, { needed: [], replaced: [] }, texts)
@@ -73,4 +78,25 @@ test('a key that is dropped during the handshake opens no connection', async () 
   // The server has chosen whom to trust, but has not yet read the caller's certificate.
   socket.once('secureConnect', keys.read([next]))
   expect(await isAdmitted(socket)).toBe(false)
+})
+
+test.each([
+  ['web', clientAuthorityName, true],
+  ['s1', clientAuthorityName, false],
+  ['web', 'Proconsul cluster key', false],
+])("with a host's key, a certificate for %s from %s is accepted: %s", async (name, issuer, isAccepted) => {
+  const world = await World.found()
+  const { publicKey, privateKey } = newKeyPair()
+  await world.ask({ ...newHost('web'), key: fingerprintOf(publicKey) }, await world.invite())
+  const guests = Object.assign(new Guests(world.keys), { ledger: world.ledger })
+  const pem = createCertificate({
+    subject: { CN: name },
+    publicKey,
+    issuer: { name: { CN: issuer }, key: privateKey },
+    ...endlessValidity,
+  })
+  const refusal = guests.checkOf(new X509Certificate(pem), false)
+  expect(refusal() === undefined).toBe(isAccepted)
+  await world.call('removeHost', 'web')
+  expect(refusal()).toBeDefined()
 })

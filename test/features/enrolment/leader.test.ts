@@ -153,8 +153,40 @@ test('the secrets are replaced only when the old cluster key is gone', async () 
   const expiryOf = (secret: string) =>
     agentTokens(world.registry).find(({ secretId }) => secretId === secret)?.expiresAtMs
   expect([before.token, second.token].map(expiryOf)).toEqual([world.registry.nowMs() + 600_000, undefined])
+  await world.pass()
+  expect(expiryOf(before.token)).toBeDefined()
+  expect(tokenIn(world.registry, world.ledger.founded.serverToken)).toMatchObject({ expiresAtMs: undefined })
+  expect(tokenIn(world.registry, replicationAccessorId)?.secretId).toBe(
+    new ClusterKey(next).token('replication'),
+  )
   await world.call('removeHost', 'web')
   expect(world.hostTokens).toEqual([])
+})
+
+test('a second theft keeps the gossip keys that agents may still send with', async () => {
+  const world = await World.found()
+  const invitation = await world.invite({ Uses: 3 })
+  for (const name of ['first', 'second', 'late']) await world.enrol(name, invitation)
+  await world.call('removeHost', 'first?stolen')
+  await world.pass()
+  await world.pass(180_000)
+  const using = world.keys.gossipKeys
+  await world.call('removeHost', 'second?stolen')
+  expect([using.length, world.keys.gossipKeys]).toEqual([2, [...using, expect.any(String)]])
+})
+
+test('a leader with a wrong clock forgets neither a removal nor an invitation', async () => {
+  const world = await World.found()
+  await world.enrol('web', await world.invite())
+  await world.call('removeHost', 'web')
+  world.registry.isClockTrusted = () => false
+  await world.pass(400 * dayMs)
+  expect([world.ledger.hosts.size, world.ledger.invitations.size]).toEqual([1, 1])
+})
+
+test('a server without data certifies neither of its two keys', () => {
+  const keys = new ServerKeys(place, { needed: [], replaced: [] }, [newClusterKey(), newClusterKey()])
+  expect(keys.current.certificate?.match(/BEGIN/g)).toHaveLength(1)
 })
 
 test('a new key below the old one certifies nothing', async () => {

@@ -102,6 +102,21 @@ export const lives: Readonly<Record<string, Procedure>> = {
     await cluster.enrol('new', 10)
   },
 
+  async 'a server that has missed a theft does not give a host the stolen gossip key again'(site) {
+    const cluster = await Secured.found(site)
+    const [host] = [await cluster.enrol('app', 8), await cluster.enrol('stolen', 9)]
+    const [stolenKey] = gossipKeysOf(host)
+    const late = await (cluster.servers.pop() as Agent).stop()
+    await until(site.world, 'there is a leader', async () => (await cluster.leader()) !== undefined)
+    await cluster.call('DELETE host/stolen?stolen')
+    await cluster.reaches('settled')
+    await until(site.world, 'the key is dropped', () => !gossipKeysOf(host).includes(stolenKey as string))
+    for (const agent of [host, ...cluster.servers]) await agent.stop()
+    for (const agent of [late, host]) agent.start()
+    await site.world.sleep(30_000)
+    expect(gossipKeysOf(host)).not.toContain(stolenKey)
+  },
+
   async 'after a theft, the old gossip key is useless, and an absent host and a new server join'(site) {
     const cluster = await Secured.found(site)
     const invitation = await cluster.invite({ Uses: 9 })

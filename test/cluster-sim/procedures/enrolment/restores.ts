@@ -104,6 +104,19 @@ export const restores: Readonly<Record<string, Procedure>> = {
     await drill.first.hasMembers('s21')
   },
 
+  async 'a removal in a restore drill does not stop the real host'(site) {
+    const cluster = await Secured.found(site, { at: [1] })
+    const host = await cluster.enrol('app', 9)
+    const drill = new Secured(site, { at: [21], key: cluster.keys[0] as string })
+    startFrom(await backUp(cluster), drill.servers)
+    await drill.isUp()
+    await drill.call('DELETE host/app')
+    await stopAll([host, cluster.first])
+    await host.start({ retry_join: [ip(21)] }).logs('app was removed from the cluster')
+    cluster.first.start()
+    await cluster.serves(host)
+  },
+
   async 'a restore into the running cluster keeps its hosts and removals'(site) {
     const cluster = await Secured.found(site)
     const [kept, removed] = [await cluster.enrol('kept', 7), await cluster.enrol('removed', 8)]
