@@ -63,6 +63,7 @@ const declined: [string, RegExp, Case][] = [
   ['another name than -node', /is for db, not web/, applying('web', { Node: 'db' })],
   ['another prefix', /is for db-…, not web/, applying('web', { NodePrefix: 'db-' })],
   ['a name with a control character', /printable/, applying('web\n')],
+  ['a name that no path can hold', /not only dots/, applying('..')],
   // The log would store another name, which a second host may have.
   ['a name with half a character', /printable/, applying('web\ud800')],
   ["a host's name in other case", /taken.*host remove WEB.*-node=WEB/, applying('WEB', {}, besideWeb)],

@@ -60,8 +60,11 @@ export class Entrance {
 
   async answer(application: Application, key: string): Promise<Answer> {
     const { registry, ledger, keys } = this.#parts
-    if (!/^[^\p{Cc}\p{Cs}]{1,255}$/u.test(application.name) || !isUuid(application.nodeId))
-      return refused('a host needs a node ID, and a name of at most 255 printable characters; set -node')
+    // No path could name the host `..`, so nobody could remove it.
+    if (!/^(?!\.+$)[^\p{Cc}\p{Cs}]{1,255}$/u.test(application.name) || !isUuid(application.nodeId))
+      return refused(
+        'a host needs a node ID, and a name of at most 255 printable characters, not only dots; set -node',
+      )
     const cluster = registry.state.metadata('cluster-id')
     if (!cluster || !ledger.security || keys.gossipKeys.length === 0)
       return later('this server has no data yet')
