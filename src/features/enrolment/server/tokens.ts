@@ -58,7 +58,8 @@ export function derivedToken(
   key: ClusterKey,
   source: Source,
 ): TokenData {
-  const ids = { accessorId: builtIn[`${purpose}AccessorId`], secretId: key.token(purpose) }
+  const accessorId = purpose === 'operator' ? builtIn.operatorAccessorId : builtIn.replicationAccessorId
+  const ids = { accessorId, secretId: key.token(purpose) }
   const description = `The cluster key's ${purpose} token`
   return tokenWithPolicies({ ...ids, description, policies: [builtIn.managementPolicyId] }, source)
 }
