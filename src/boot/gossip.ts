@@ -25,7 +25,17 @@ export async function startGossip({ basics, features, role }: Parts, shutdown: S
   const { server } = role
   const clusterId = (): string | undefined => server?.clusterId()
   const pools = await openGossip(
-    { config, nodeId, tools, network, conditions, tokens: features.tokens, clusterId, onFatal },
+    {
+      config,
+      nodeId,
+      tools,
+      network,
+      conditions,
+      tags: basics.secured?.tags,
+      tokens: features.tokens,
+      clusterId,
+      onFatal,
+    },
     shutdown,
   )
   const joiners = createJoiners({ config, tools, pools, network, server, onFatal })

@@ -21,13 +21,20 @@ export class ServerDirectory {
   /** Includes servers that gossip has removed, or whose name now belongs to another. */
   readonly #lastKnown = new Map<string, ServerMember>()
 
+  readonly #isServer: (member: PoolMember) => boolean
+
+  /** `isServer` tests the claim of a member's tags. */
+  constructor(isServer: (member: PoolMember) => boolean = () => true) {
+    this.#isServer = isServer
+  }
+
   /** Empty before this call: Raft starts before gossip, with the addresses in its configuration. */
   follow(pool: GossipPool): void {
     this.#read(pool)
     pool.onEvent(({ member }) => {
       const server = serverOf(member)
       // A pruned member is gone before the pool is read again.
-      if (server && !isForeign(member)) this.#lastKnown.set(server.id, server)
+      if (server && !isForeign(member) && this.#isServer(member)) this.#lastKnown.set(server.id, server)
       // Thousands of clients may join simultaneously, and each event would otherwise scan all members.
       if (server || this.#isKnown(member)) this.#read(pool)
     })
@@ -43,7 +50,7 @@ export class ServerDirectory {
     const foreign: string[] = []
     for (const member of pool.members()) {
       const server = serverOf(member)
-      if (!server) continue
+      if (!server || !this.#isServer(member)) continue
       if (isForeign(member)) {
         if (server.status === 'alive') foreign.push(server.node)
         continue

@@ -46,6 +46,11 @@ export class ClusterKey {
     return this.#derive('voucher', JSON.stringify([invitation, name, hostKey])).toString('base64url')
   }
 
+  /** Shows in gossip that a server has this key. */
+  serverProof(name: string, nodeId: string): string {
+    return this.#derive('server proof', JSON.stringify([name, nodeId])).toString('base64url', 0, 9)
+  }
+
   #derive(label: string, salt = ''): Buffer {
     return Buffer.from(hkdfSync('sha256', this.#bytes, salt, `proconsul cluster key 1: ${label}`, keyBytes))
   }

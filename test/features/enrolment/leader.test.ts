@@ -1,6 +1,7 @@
 import { X509Certificate } from 'node:crypto'
 import { expect, test } from 'vitest'
 import { hostsPolicyId, operatorAccessorId, replicationAccessorId } from '../../../src/access/built-in.ts'
+import { ServerDirectory } from '../../../src/agent/membership/server-directory.ts'
 import { anonymousAccessorId } from '../../../src/base/failure.ts'
 import { ClusterKey, fingerprintOfKey, newClusterKey } from '../../../src/features/enrolment/cluster-key.ts'
 import type { Granted } from '../../../src/features/enrolment/exchange.ts'
@@ -106,6 +107,29 @@ test('the catalog sees only servers and enrolled hosts', async () => {
   await world.call('removeHost', 'web')
   world.clock.advance(200)
   expect([events, members.members(), members.member('web')]).toEqual([['reap web'], [], undefined])
+})
+
+test('only a member with the proof of the cluster key counts as a server', async () => {
+  const world = await World.found()
+  const web = await world.enrol('web', await world.invite())
+  const proofOf = (key: string, name: string) => new ClusterKey(key).serverProof(name, web.nodeId)
+  const proofs = {
+    s2: proofOf(world.key, 's2'),
+    copied: proofOf(world.key, 's2'),
+    other: proofOf(newClusterKey(), 'other'),
+    web: '',
+  }
+  for (const [name, proof] of Object.entries(proofs))
+    world.show({ ...web, name }, 'alive', { role: 'consul', port: '8300', proof })
+  const pool = { ...world.parts.pool, onEvent: () => () => {} }
+  const servers = new ServerDirectory(world.keys.isServer)
+  servers.follow(pool)
+  expect(servers.alive().map(({ node }) => node)).toEqual(['s2'])
+  expect(
+    listedMembers(pool, world.parts)
+      .members()
+      .map(({ name }) => name),
+  ).toEqual(['s2'])
 })
 
 test('after a theft, each step of the gossip key waits for the live hosts, but not for long', async () => {

@@ -117,7 +117,12 @@ export class World {
   }
 
   show({ name, nodeId }: Host, status: PoolMember['status'], tags: object = {}): void {
-    this.members.set(name, { name, status, tags: { id: nodeId, ...tags } } as unknown as PoolMember)
+    this.members.set(name, {
+      name,
+      host: '10.0.0.2',
+      status,
+      tags: { id: nodeId, ...tags },
+    } as unknown as PoolMember)
   }
 
   get tokens(): readonly string[] {

@@ -20,10 +20,12 @@ const compareEveryMs = 200
 
 export function listedMembers(
   pool: CatalogMembers,
-  { ledger, clock }: Pick<Parts, 'ledger' | 'clock'>,
+  { ledger, keys, clock }: Pick<Parts, 'ledger' | 'keys' | 'clock'>,
 ): CatalogMembers {
   const isListed = (member: PoolMember): boolean =>
-    serverOf(member) !== undefined || ledger.hostNamed(member.name)?.nodeId === (member.tags['id'] ?? '')
+    serverOf(member)
+      ? keys.isServer(member)
+      : ledger.hostNamed(member.name)?.nodeId === (member.tags['id'] ?? '')
   const members = (): PoolMember[] => pool.members().filter(isListed)
   const onEvent = (listener: (event: MemberEvent) => void): Stop => {
     const shown = new Map(members().map((member) => [member.name, member]))

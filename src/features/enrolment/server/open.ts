@@ -24,7 +24,7 @@ import { OwnSecrets } from './own-secrets.ts'
 import type { Parts } from './parts.ts'
 import { askOwnServers } from './reports.ts'
 import { followSalts } from './salts.ts'
-import { ServerKeys } from './server-keys.ts'
+import { proofTag, ServerKeys } from './server-keys.ts'
 import { expiringInvitations, sweep } from './sweeper.ts'
 
 export type OpenOnServer = (
@@ -54,6 +54,8 @@ export async function openSecured(agent: SecuredParts, shutdown: Shutdown): Prom
     tls: keys,
     keyrings: { lan: keys.keyrings.lan, wan: config.wan && keys.keyrings.wan },
     guests,
+    isServer: keys.isServer,
+    tags: { [proofTag]: keys.inUse.clusterKey.serverProof(config.nodeName, agent.nodeId) },
     tokens: secrets,
     read: (next) => keys.read(keysIn(next)),
     openServer: (ports, network) =>
@@ -108,6 +110,7 @@ function openServer(parts: ServerParts): ReturnType<OpenOnServer> {
       guests.entrance = (socket) => void entrance.serve(socket)
       const publish = (): void => {
         publishTag(pool, generationTag, keys.state && String(keys.state.generation))
+        publishTag(pool, proofTag, keys.inUse.clusterKey.serverProof(config.nodeName, nodeId))
         // Shows the others this server's certificate from a new key; see `Guests`.
         if (keys.authorities.length > 1) void askOwnServers(all)
       }

@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { Listeners } from '../../../base/listeners.ts'
 import { newKeyPair } from '../../../base/tls/keys.ts'
-import { Keyring } from '../../../gossip/index.ts'
+import { Keyring, type PoolMember } from '../../../gossip/index.ts'
 import type { TlsSettings, TlsSource } from '../../../ports/tls.ts'
 import { serverName } from '../../../rpc/agent-name.ts'
 import { ClusterKey } from '../cluster-key.ts'
@@ -13,6 +13,8 @@ import { Authority } from './authority.ts'
 import { checkKeys, type KeyRecord } from './key-record.ts'
 
 export type KeyState = Pick<Security, 'gossipKeys' | 'generation' | 'succession'>
+
+export const proofTag = 'proof'
 
 const remedies = {
   lan: 'a server must join another server of its datacenter, with the same cluster key',
@@ -75,6 +77,12 @@ export class ServerKeys implements TlsSource {
   authority(fingerprint: string | undefined): Authority | undefined {
     return this.#authorities.find(({ clusterKey }) => clusterKey.fingerprint === fingerprint)
   }
+
+  /** Every host has the gossip key. A false server would enter the catalog and the Raft group, and hold up a new cluster key. */
+  readonly isServer = ({ name, tags }: Pick<PoolMember, 'name' | 'tags'>): boolean =>
+    this.#authorities.some(
+      ({ clusterKey }) => clusterKey.serverProof(name, tags['id'] ?? '') === tags[proofTag],
+    )
 
   /** The keys that hosts get. Empty before the founding, and after a restore under another cluster key. */
   get gossipKeys(): readonly string[] {
