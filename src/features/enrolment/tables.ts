@@ -169,7 +169,11 @@ export const invitationTable: Table<InvitationRow, never, never> = table<Invitat
 
 export type Hosts = RowReader<HostRow, 'name' | 'nodeId', 'removed'>
 
-export const hostTable: Table<HostRow, 'name' | 'nodeId', 'removed'> = table<HostRow, 'name' | 'nodeId', 'removed'>({
+export const hostTable: Table<HostRow, 'name' | 'nodeId', 'removed'> = table<
+  HostRow,
+  'name' | 'nodeId',
+  'removed'
+>({
   ...common,
   name: 'enrolled host',
   record: host,

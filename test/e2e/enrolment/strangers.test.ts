@@ -133,7 +133,8 @@ test("a host's key opens the server port, but neither Raft nor another node's re
   expect(await callRaft(credentials, address)).toContain('its certificate is not for a server')
   const link = new AgentLink({ log: silentLogger, datacenter: 'dc1', credentials })
   onTestFinished(() => link.close())
-  const reportAs = async (node: string) => (await link.request(address, reportRequest({ id: nodeId, node }, []))).status
+  const reportAs = async (node: string) =>
+    (await link.request(address, reportRequest({ id: nodeId, node }, []))).status
   expect([await reportAs('web'), await reportAs('s1')]).toEqual([200, 403])
 })
 
