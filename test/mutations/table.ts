@@ -363,10 +363,10 @@ export const mutations: readonly Mutation[] = [
     test: 'test/raft/driver/idle.test.ts',
   },
   {
-    rule: 'a server stays awake while a commit index is not stored',
-    file: 'src/raft/driver/log-writer.ts',
-    find: ' && !this.#lacks(commit)',
-    replace: '',
+    rule: 'a sleeping server stores its commit index',
+    file: 'src/raft/driver/raft-server.ts',
+    find: 'if (!this.#stopped) this.#writer.flushIfIdle',
+    replace: 'if (!this.#ticker.isSleeping) this.#writer.flushIfIdle',
     test: 'test/raft/driver/idle.test.ts',
   },
   {

@@ -1,21 +1,29 @@
 import type { Clock } from '../../base/clock.ts'
+import type { LogIndex } from '../core/types.ts'
 
 /** How long the commit index waits for an append that announces it, before it is sent alone. */
 const announceMs = 2
+/** After this long without a commit, no append is likely to follow the next one. */
+const quietMs = 20
 
-/** The next append announces the commit index too. If none follows soon, a separate message does. */
+/** The next append announces the commit index too. If none follows soon, or none is expected, a separate message does. */
 export class CommitAnnouncer {
   readonly #clock: Clock
   readonly #announce: () => void
   #cancelTimer: (() => void) | undefined
   #unannouncedSinceMs: number | undefined
+  #commit: LogIndex = 0
+  #committedAtMs = Number.NEGATIVE_INFINITY
+  #isLone = false
 
   constructor(clock: Clock, announce: () => void) {
     this.#clock = clock
     this.#announce = announce
   }
 
-  update(isUnannounced: boolean): void {
+  update(commit: LogIndex, isUnannounced: boolean): void {
+    if (commit !== this.#commit) this.#committed(commit)
+    if (isUnannounced && this.#isLone) return this.#announce()
     if (!isUnannounced) this.#unannouncedSinceMs = undefined
     else this.#unannouncedSinceMs ??= this.#clock.nowMs()
     if (isUnannounced) this.#cancelTimer ??= this.#clock.after(announceMs, this.#onTimer)
@@ -23,6 +31,13 @@ export class CommitAnnouncer {
 
   stop(): void {
     this.#cancelTimer?.()
+  }
+
+  #committed(commit: LogIndex): void {
+    const nowMs = this.#clock.nowMs()
+    this.#isLone = nowMs - this.#committedAtMs >= quietMs
+    this.#commit = commit
+    this.#committedAtMs = nowMs
   }
 
   /** Appends do not cancel the timer, because restarting it costs more than a spurious wake-up. */

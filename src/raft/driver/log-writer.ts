@@ -9,7 +9,8 @@ const slowTicks = 6
 /** As long as the core waits before a leader steps down. */
 const stalledTicks = 128
 const retryTicks = 10
-const idleTicks = 10
+/** The next heartbeat is at most three ticks later, so a commit index is stored within ten. */
+const idleTicks = 7
 /** A disk counts as slow after this many consecutive slow writes, until there has been none for `recoveredTicks`. */
 const slowWritesMin = 4
 const recoveredTicks = 800
@@ -30,8 +31,9 @@ export class LogWriter {
   readonly #parts: WriterParts
   #stored: Pick<StoredLog, 'hard' | 'commit' | 'notes'>
   #writing: Promise<void> | undefined
-  /** Ticks since the current attempt began, or since the last write ended. */
+  /** Ticks since the current attempt began. */
   #ticks = 0
+  #idleAtMs: number
   #slowWrites = 0
   #ticksSinceSlow = 0
   #interruptPause: (() => void) | undefined
@@ -40,6 +42,7 @@ export class LogWriter {
   constructor(parts: WriterParts, stored: StoredLog) {
     this.#parts = parts
     this.#stored = stored
+    this.#idleAtMs = parts.clock.nowMs() + idleTicks * parts.tickMs
   }
 
   /** Resolves once the batch is durable, however long that takes. Rejects if the disk failed or the server stops. */
@@ -58,12 +61,12 @@ export class LogWriter {
    * leader would not serve the last writes. Returns undefined if there is nothing to do.
    */
   flushIfIdle(commit: LogIndex): Promise<void> | undefined {
-    return this.#ticks >= idleTicks ? this.#flush(commit) : undefined
+    return this.#parts.clock.nowMs() >= this.#idleAtMs ? this.#flush(commit) : undefined
   }
 
-  /** True if ticks may be skipped: nothing is to be written, and no duration is being counted. */
-  isIdle(commit: LogIndex): boolean {
-    return !this.#writing && !this.#lacks(commit) && !this.#parts.conditions.has('disk-slow')
+  /** True if ticks may be skipped, because no duration is being counted. */
+  get isIdle(): boolean {
+    return !this.#writing && !this.#parts.conditions.has('disk-slow')
   }
 
   tick(): void {
@@ -118,10 +121,10 @@ export class LogWriter {
     { hard, commit, notes }: { hard: HardState; commit: LogIndex; notes: LogNotes },
     tookMs: number,
   ): void {
-    const { conditions } = this.#parts
+    const { clock, conditions, tickMs } = this.#parts
     this.#stored = { hard, commit, notes }
+    this.#idleAtMs = clock.nowMs() + idleTicks * tickMs
     this.#slowWrites = this.#ticks >= slowTicks ? this.#slowWrites + 1 : 0
-    this.#ticks = 0
     for (const code of ['disk-stalled', 'disk-full', 'out-of-files'] as const) conditions.end(code)
     if (this.#slowWrites < slowWritesMin) return
     this.#ticksSinceSlow = 0

@@ -306,11 +306,9 @@ class Driver implements RaftServer {
 
   readonly #onTimer = (): void => {
     this.#guard(() => {
-      const status = this.#core.status()
       this.#writer.tick()
-      this.#writer.flushIfIdle(durableCommit(status))?.catch(this.#fail)
       this.#snapshots.makeRoomIfDue()?.catch(this.#fail)
-      if (this.#commitWatch.tick(status)) this.#proposals.abandon(Number.POSITIVE_INFINITY)
+      if (this.#commitWatch.tick(this.#core.status())) this.#proposals.abandon(Number.POSITIVE_INFINITY)
     })
     this.#schedule()
   }
@@ -354,13 +352,12 @@ class Driver implements RaftServer {
       this.#core.readIndex(round)
     }
     this.#execute(this.#core.takeEffects())
-    const isIdle =
-      this.#barriers.isEmpty &&
-      this.#proposals.count === 0 &&
-      this.#writer.isIdle(durableCommit(this.#status))
+    const isIdle = this.#barriers.isEmpty && this.#proposals.count === 0 && this.#writer.isIdle
     const idleUntilMs = isIdle ? this.#core.idleUntilMs() : undefined
     if (idleUntilMs === undefined) this.#ticker.stayAwake(this.#core.electionTimeoutAtMs())
     else this.#ticker.sleepUntil(idleUntilMs)
+    // Last, so that this write brings no ticks, unless the next heartbeat finds it unfinished.
+    if (!this.#stopped) this.#writer.flushIfIdle(durableCommit(this.#status))?.catch(this.#fail)
   }
 
   #wake(): void {
@@ -389,7 +386,7 @@ class Driver implements RaftServer {
     this.#publishStatus()
     if (this.#status.divergence) return this.#diverge(this.#status.divergence)
     this.#send(send)
-    this.#announcer.update(isUnannounced)
+    this.#announcer.update(commit, isUnannounced)
     if (persist) this.#persist(persist)
     for (const answer of reads) {
       this.#barriers.answered(answer)

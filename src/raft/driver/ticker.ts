@@ -14,6 +14,9 @@ export class Ticker {
   #isSleeping = false
   /** Something has been pending since the timer last fired. This saves a busy server from starting a timer for each request. */
   #wasBusy = true
+  /** What is pending came alone, and within this tick. If it is done in time, the server sleeps on without a tick. */
+  #isLone = false
+  #wokeAtMs = Number.NEGATIVE_INFINITY
   #isStopped = false
 
   constructor(clock: Clock, tickMs: number, onTick: () => void) {
@@ -31,22 +34,31 @@ export class Ticker {
   /** Nothing is pending, and nothing is due before `dueMs`. */
   sleepUntil(dueMs: number): void {
     if (this.#wasBusy) return
-    this.#isSleeping = true
     const atMs = Math.min(dueMs, this.#firedAtMs + sleepTicksMax * this.#tickMs)
-    if (atMs < this.#atMs || atMs >= this.#atMs + this.#tickMs) this.#moveTo(atMs)
+    const isNearEnough = this.#isSleeping && atMs >= this.#atMs && atMs < this.#atMs + this.#tickMs
+    this.#isSleeping = true
+    if (!isNearEnough) this.#moveTo(atMs)
   }
 
   /** Something is pending. `dueMs` is a deadline that must not wait for the next tick. */
   stayAwake(dueMs = Number.POSITIVE_INFINITY): void {
-    const atMs = this.#isSleeping ? Math.min(dueMs, this.#clock.nowMs() + this.#tickMs) : dueMs
-    this.#isSleeping = false
-    this.#wasBusy = true
+    const atMs = this.#isSleeping ? Math.min(dueMs, this.#wake()) : dueMs
+    this.#wasBusy = !this.#isLone
     if (atMs < this.#atMs) this.#moveTo(atMs)
   }
 
   stop(): void {
     this.#isStopped = true
     this.#cancel()
+  }
+
+  /** Returns the time of the first tick. */
+  #wake(): number {
+    const nowMs = this.#clock.nowMs()
+    this.#isSleeping = false
+    this.#isLone = nowMs - this.#wokeAtMs >= this.#tickMs
+    this.#wokeAtMs = nowMs
+    return nowMs + this.#tickMs
   }
 
   #moveTo(atMs: number): void {
@@ -63,7 +75,7 @@ export class Ticker {
   }
 
   readonly #fire = (): void => {
-    this.#wasBusy = false
+    this.#wasBusy = this.#isLone = false
     this.#armForTick()
     this.#onTick()
   }

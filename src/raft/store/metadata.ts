@@ -46,6 +46,7 @@ export class Metadata {
   #last: Promise<unknown> = Promise.resolve()
   #checkpoint: Checkpoint | undefined
   #timer: NodeJS.Timeout | undefined
+  #advancedAtMs = Number.NEGATIVE_INFINITY
 
   constructor(folder: string) {
     this.#folder = folder
@@ -90,10 +91,17 @@ export class Metadata {
     })
   }
 
-  /** Writes the checkpoint soon. It survives a process crash, and a power loss once the system has flushed it. */
+  /**
+   * Writes the checkpoint soon, and after a pause at once, which saves a quiet server a wake-up. It survives a process
+   * crash, and a power loss once the system has flushed it.
+   */
   advance(checkpoint: Checkpoint): void {
+    const nowMs = performance.now()
+    const isLone = nowMs - this.#advancedAtMs >= checkpointEveryMs
+    this.#advancedAtMs = nowMs
     this.#checkpoint = checkpoint
-    this.#timer ??= setTimeout(() => void this.#writeCheckpoint(), checkpointEveryMs).unref()
+    if (isLone) void this.#writeCheckpoint()
+    else this.#timer ??= setTimeout(() => void this.#writeCheckpoint(), checkpointEveryMs).unref()
   }
 
   /** Writes the file again if it was damaged or removed while it is open. */

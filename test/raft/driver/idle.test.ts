@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import type { Message } from '../../../src/raft/core/types.ts'
+import { EntryType, type Message } from '../../../src/raft/core/types.ts'
 import { AServer, servers } from './a-server.ts'
 
 const heartbeatMs = 75
@@ -155,6 +155,19 @@ describe('an idle follower', () => {
     expect(all.a.raft.status()).toMatchObject({ role: 'follower', leader: 'b' })
   })
 
+  test('needs no timer for a single write, and stores its commit index within 250 ms', async () => {
+    const all = await idleFollower()
+    const entries = [{ index: 2, term: 1, type: EntryType.command, data: Buffer.from('x') }]
+    const timers = await timersIn(all, async () => {
+      all.a.receive('b', { kind: 'append', term: 1, prevIndex: 1, prevTerm: 1, commit: 2, entries })
+      for (const ms of [1, 1]) await all.pass(ms)
+      await all.beLed(3)
+    })
+    await all.pass(23)
+    expect(timers).toBe(0)
+    expect((await all.a.store.open()).commit).toBe(2)
+  })
+
   test('ends a read at its deadline', async () => {
     const all = await idleFollower()
     all.isSilent = true
@@ -182,6 +195,37 @@ describe('an idle leader', () => {
     await all.pass(300)
     expect((await all.a.store.open()).commit).toBe((await written).index)
     expect(await timersIn(all, () => all.pass(10 * heartbeatMs))).toBeLessThanOrEqual(11)
+  })
+
+  test.each([5, 30, 50, 70])(
+    'gives a write %i ms after a heartbeat no wake-up of its own',
+    async (ms) => {
+      const all = await idleLeader()
+      await all.until(() => all.times.has('heartbeat'))
+      await all.pass(ms)
+      const timers = await timersIn(all, async () => {
+        const written = all.a.raft.propose(Buffer.from('x'))
+        await all.pass(255)
+        expect((await all.a.store.open()).commit).toBe((await written).index)
+        await all.pass(5 * heartbeatMs - 255)
+      })
+      expect(timers).toBe(5)
+    },
+  )
+
+  test('announces the commit of a single write at once, and of the next one with a delay', async () => {
+    const all = await idleLeader()
+    const announcements = () =>
+      all.a.sent.filter(({ to, message }) => to === 'b' && 'round' in message && message.round === 0).length
+    const delays = []
+    for (const text of ['x', 'y']) {
+      let committedAtMs = Number.NaN
+      const before = announcements()
+      void all.a.raft.propose(Buffer.from(text)).then(() => (committedAtMs = all.nowMs))
+      await all.until(() => announcements() > before)
+      delays.push(all.nowMs - committedAtMs)
+    }
+    expect(delays).toEqual([0, 2])
   })
 
   test('steps down as soon as a busy one if nobody answers', async () => {
