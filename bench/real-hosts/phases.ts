@@ -12,6 +12,7 @@ export interface Plan {
   /** How long the work of a phase may take to end. */
   readonly restMs: number
   /** A phase is left out if its number is 0. */
+  readonly workMs: number
   readonly changes: number
   readonly kills: number
 }
@@ -87,6 +88,11 @@ async function idle(run: Run): Promise<void> {
   )
 }
 
+/** Each host uses the services of another. */
+function work({ hosts }: Run, forMs: number): Promise<unknown> {
+  return Promise.all(hosts.map((host) => host.work(instancesOf((host.number + 3) % hosts.length), forMs)))
+}
+
 /** Fails an instance and restores it, again and again. Resolves with the delays until each blocking query had a change. */
 async function change(run: Run): Promise<readonly number[]> {
   const { hosts, plan } = run
@@ -117,8 +123,13 @@ async function runPhases(run: Run): Promise<Rows> {
   const rows: Record<string, string> = {
     'Servers without hosts, each second': `${((1_000 * idled.control * hosts.length) / idled.hosts).toFixed(0)} ms`,
     'An idle host, each second': `${(1e6 * idleShare).toFixed(0)} µs`,
-    'A first start': costOf(started, hosts.length),
   }
+  if (plan.workMs > 0) {
+    await work(run, plan.workMs / 2)
+    const worked = await usageOf(run, 'work', () => work(run, plan.workMs))
+    rows['A working host, each second'] = `${((1e6 * worked.extra) / worked.hosts).toFixed(0)} µs`
+  }
+  rows['A first start'] = costOf(started, hosts.length)
   if (plan.changes > 0) {
     let delaysMs: readonly number[] = []
     const changed = await usageOf(run, 'changes', async () => (delaysMs = await change(run)))

@@ -7,6 +7,8 @@ import { serviceOf } from './secured-product.ts'
 
 const lookupEveryMs = 1_000
 const retryMs = 250
+/** What a working host does each second, in addition. */
+const [lookupsPerSecond, readsPerSecond] = [10, 2]
 
 export class RealHost {
   readonly number: number
@@ -65,6 +67,34 @@ export class RealHost {
     if (reply.status !== 200) throw new Error(`${path} answered ${reply.status}: ${reply.body.toString()}`)
   }
 
+  /** Looks up these services, and reads their health with the default consistency. Rejects if one has no instance. */
+  async work(services: readonly string[], forMs: number): Promise<void> {
+    const resolver = this.#resolver()
+    const lookUp = (service: string) => resolver.resolve4(`${service}.service.consul`)
+    const read = async (service: string): Promise<void> => {
+      const path = `/v1/health/service/${service}`
+      const { status, body } = await this.#agent.api.request('GET', path, { query: 'passing' })
+      if (status !== 200 || !body.includes('"Service"'))
+        throw new Error(`${path} answered ${status}: ${body.toString()}`)
+    }
+    const endMs = performance.now() + forMs
+    // Random gaps, so that hosts are not in step. A late answer does not lower the rate.
+    const repeat = async (perSecond: number, ask: (service: string) => Promise<unknown>): Promise<void> => {
+      const gapMs = (): number => (-Math.log(1 - Math.random()) * 1_000) / perSecond
+      for (let [count, dueMs] = [0, performance.now() + gapMs()]; dueMs < endMs; dueMs += gapMs()) {
+        await sleep(Math.max(0, dueMs - performance.now()))
+        await ask(services[count++ % services.length] as string)
+      }
+    }
+    await Promise.all([repeat(lookupsPerSecond, lookUp), repeat(readsPerSecond, read), sleep(forMs)])
+  }
+
+  #resolver(): Resolver {
+    const resolver = new Resolver({ timeout: 2_000, tries: 1 })
+    resolver.setServers([`${this.#agent.host}:8600`])
+    return resolver
+  }
+
   async #follow(signal: AbortSignal): Promise<void> {
     const path = `/v1/health/service/${this.followed}`
     for (let index = 0; !signal.aborted;) {
@@ -82,8 +112,7 @@ export class RealHost {
   }
 
   async #lookUp(signal: AbortSignal): Promise<void> {
-    const resolver = new Resolver({ timeout: 2_000, tries: 1 })
-    resolver.setServers([`${this.#agent.host}:8600`])
+    const resolver = this.#resolver()
     const name = `${serviceOf(this.number + 4)}.service.consul`
     while (!signal.aborted) {
       this.resolves = (await resolver.resolve4(name).catch(() => [])).length > 0

@@ -22,10 +22,11 @@ const serverSettings = {
   ports: { grpc_tls: -1 },
 }
 
-/** Consul then serves blocking queries and DNS from streams, as Proconsul always does. */
-const hostSettings = (number: number): object => ({
+/** Consul then serves blocking queries from streams, as Proconsul always does. With its cache, that includes DNS. */
+const hostSettings = (number: number, { namespace, withoutDnsCache }: Variant): object => ({
   use_streaming_backend: true,
-  dns_config: { use_cache: true },
+  ...(!withoutDnsCache && { dns_config: { use_cache: true } }),
+  default_namespace: namespace,
   services: instancesOf(number).map((name) => ({
     name,
     port: 8080,
@@ -40,6 +41,8 @@ export interface Variant {
   readonly certificates?: 'auto-encrypt' | 'cluster-key'
   readonly withoutTls?: boolean
   readonly withoutAcls?: boolean
+  /** Leaves `dns_config.use_cache` at its default. */
+  readonly withoutDnsCache?: boolean
   /** The hosts' instances are in it. */
   readonly namespace?: string
   /** In HCL. */
@@ -95,7 +98,7 @@ export function securedProduct(name: string, program: string, variant: Variant =
     // Starting agents keep both cores busy, which must not cause elections.
     performance: { raft_multiplier: 5 },
     ...security(number, dataDir),
-    ...(number < 0 ? serverSettings : { ...hostSettings(number), default_namespace: variant.namespace }),
+    ...(number < 0 ? serverSettings : hostSettings(number, variant)),
   })
   const product = withServerSettings(consulLike(name, program), variant.serverSettings ?? [])
   return {
