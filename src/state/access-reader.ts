@@ -5,7 +5,11 @@ import { foldCase } from './topics.ts'
 
 /** The feature `acl` declares these tables. The core finds them by name, because it checks the permissions of every request. */
 export const accessTables: {
-  readonly [K in AccessKind]: TableRef<AccessRecord<K>, 'name' | 'secret', never>
+  readonly [K in AccessKind]: TableRef<
+    AccessRecord<K>,
+    'name' | 'secret',
+    'policies' | 'roles' | 'authMethod'
+  >
 } = {
   policies: { name: 'policy' },
   roles: { name: 'role' },

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { floorLevel } from '../../src/base/format-level.ts'
+import { seededRandom } from '../../src/base/random.ts'
 import {
   readSnapshot,
   type AuthMethodData,
@@ -131,6 +132,50 @@ describe('removing a record also removes the links to it:', () => {
     expect(idsOf(registry)).toMatchObject({ authMethods: [], bindingRules: [], tokens: ['token-1'] })
   })
 })
+
+test.each([1, 2, 3])(
+  'a removal changes exactly the records that link to it, also after a restore, seed %i',
+  (seed) => {
+    const { below } = seededRandom(seed)
+    const registry = new Registry()
+    const { access } = registry.store
+    const one = (prefix: string): string => `${prefix}-${below(4)}`
+    const some = (prefix: string): string[] => Array.from({ length: below(4) }, () => one(prefix))
+    const linked = () => ({
+      roles: access.all('roles').run().value,
+      tokens: access.all('tokens').run().value,
+      rules: access.all('bindingRules').run().value,
+    })
+    for (let step = 0; step < 200; step++) {
+      const [policy, role, method] = [one('policy'), one('role'), one('kube')]
+      const [accessorId, authMethod] = [`token-${below(30)}`, below(2) === 0 ? '' : one('KUBE')]
+      registry.setAccess({
+        policies: [aPolicy({ id: policy, name: policy })],
+        roles: [aRole({ id: role, name: role, policies: some('policy') })],
+        tokens: [aToken({ accessorId, authMethod, policies: some('policy'), roles: some('role') })],
+        authMethods: [{ ...aMethod, name: method }],
+        bindingRules: [{ ...aRule, id: one('rule'), authMethod: one('Kube') }],
+      })
+      if (below(20) === 0) registry.restore()
+      if (below(4) > 0) continue
+      const before = linked()
+      registry.removeAccess({ policies: [policy.toUpperCase()], roles: [role], authMethods: [method] })
+      const stays = (record: { authMethod: string }): boolean => record.authMethod.toLowerCase() !== method
+      const without = <Holder extends object>(record: Holder, field: keyof Holder, id: string): Holder => {
+        const ids = record[field] as readonly string[]
+        const rest = ids.filter((each) => each !== id)
+        return ids.includes(id) ? { ...record, [field]: rest, modifyIndex: registry.index } : record
+      }
+      expect(linked()).toEqual({
+        roles: before.roles.filter(({ id }) => id !== role).map((each) => without(each, 'policies', policy)),
+        tokens: before.tokens
+          .filter(stays)
+          .map((each) => without(without(each, 'policies', policy), 'roles', role)),
+        rules: before.rules.filter(stays),
+      })
+    }
+  },
+)
 
 describe('names are unique:', () => {
   test('a second record with the same name is refused, and the whole command has no effect', () => {

@@ -38,6 +38,7 @@ export function keepAccess(
   const isPrimary = config.primaryDatacenter === registry.datacenter
   const lifetimes = new Lifetimes(registry, parts.clock)
   const keepInitialToken = initialTokenKeeper(parts, config.acl.initialManagement?.reveal())
+  let sweepAtMs = -Infinity
   return {
     purpose: 'write the built-in policies and tokens, or remove expired tokens',
     topics: registry.state.access.all('policies').topics,
@@ -46,7 +47,10 @@ export function keepAccess(
       if (isPrimary) await keepInitialToken()
       else await markSecondary(parts)
       await (isPrimary ? markOwnRecords(registry) : unmarkStaleCopies(parts))
+      // Each change of a policy starts a pass, and must not pay for reading all tokens.
+      if (parts.clock.nowMs() < sweepAtMs) return sweepAtMs - parts.clock.nowMs()
       await removeExpired(parts, lifetimes, isPrimary)
+      sweepAtMs = parts.clock.nowMs() + lookEveryMs
       return lookEveryMs
     },
   }

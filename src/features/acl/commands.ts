@@ -4,6 +4,7 @@ import type {
   AccessKind,
   BootstrapAccessCommand,
   ChangeAccessCommand,
+  PolicyRecord,
   RoleRecord,
   TokenRecord,
 } from '../../state/access.ts'
@@ -79,50 +80,29 @@ interface Removal {
 /** Also removes the links to each record, or the records that were created through it. */
 function removeAll(state: StateWriter, kind: AccessKind, removal: Removal): void {
   const { ids, index, inSecondary } = removal
-  if (!inSecondary && (kind === 'policies' || kind === 'roles')) {
-    const holders = kind === 'policies' ? (['roles', 'tokens'] as const) : (['tokens'] as const)
-    const unlinkers = holders.map((holder) => unlinker(state, holder, kind))
-    for (const id of ids) {
-      const removed = state
-        .rows<{ readonly id: string } & Stamped, string, string>(accessTables[kind])
-        .delete(id, index)
-      if (removed) for (const unlink of unlinkers) unlink(removed.id, index)
-    }
-    return
-  }
   for (const id of ids) {
     const removed = state.rows(tableOf(kind)).delete(id, index)
     if (removed && kind === 'authMethods') removeMadeWith(state, id, removal)
+    if (removed && !inSecondary && (kind === 'policies' || kind === 'roles'))
+      unlink(state, kind, (removed as PolicyRecord | RoleRecord).id, index)
   }
 }
 
-type Holder = RoleRecord | TokenRecord
-
-/** Removes a policy or role from all records that link to it. One pass over the holders serves all calls. */
-function unlinker(
-  state: StateWriter,
-  kind: 'roles' | 'tokens',
-  links: 'policies' | 'roles',
-): (id: string, index: number) => void {
-  const rows = state.rows<Holder, string, string>(accessTables[kind])
-  const linksOf = (record: Partial<TokenRecord>): readonly string[] => record[links] ?? []
-  let holders: ReadonlyMap<string, readonly { readonly key: string }[]> | undefined
-  const pairsOf = (record: Holder) =>
-    [...new Set(linksOf(record))].map((link) => ({ link, key: rows.keyOf(record) }))
-  return (id, index) => {
-    holders ??= Map.groupBy(rows.all().flatMap(pairsOf), ({ link }) => link)
-    for (const { key } of holders.get(id) ?? []) {
-      const record = rows.get(key) as Holder
-      rows.put({ ...record, [links]: linksOf(record).filter((each) => each !== id) }, index)
-    }
+/** Removes a policy or role from all records that link to it. */
+function unlink(state: StateWriter, links: 'policies' | 'roles', id: string, index: number): void {
+  for (const kind of ['roles', 'tokens'] as const) {
+    const rows = state.rows<Partial<Pick<TokenRecord, typeof links>> & Stamped, string, string>(
+      accessTables[kind],
+    )
+    for (const record of rows.where(links, id))
+      rows.put({ ...record, [links]: record[links]?.filter((each) => each !== id) }, index)
   }
 }
 
 function removeMadeWith(state: StateWriter, name: string, { index, inSecondary }: Removal): void {
-  const isOurs = ({ authMethod }: { readonly authMethod: string }): boolean =>
-    foldCase(authMethod) === foldCase(name)
+  const method = foldCase(name)
   const [rules, tokens] = [state.rows(accessTables.bindingRules), state.rows(accessTables.tokens)]
-  for (const { id } of rules.all().filter(isOurs)) rules.delete(id, index)
-  for (const { accessorId, isLocal } of tokens.all().filter(isOurs))
+  for (const { id } of rules.where('authMethod', method)) rules.delete(id, index)
+  for (const { accessorId, isLocal } of tokens.where('authMethod', method))
     if (isLocal || !inSecondary) tokens.delete(accessorId, index)
 }

@@ -14,6 +14,9 @@ const common = {
   decode: (record: object) => record,
 } as const
 
+const authMethodOf = ({ authMethod }: { readonly authMethod: string }): string | undefined =>
+  foldCase(authMethod) || undefined
+
 export const policies = table({
   ...common,
   name: accessTables.policies.name,
@@ -36,6 +39,7 @@ export const roles = table({
   key: ({ id }) => id,
   label: ({ name }) => name,
   unique: { name: ({ name }) => foldCase(name) },
+  groups: { policies: ({ policies }) => policies },
   snapshotKind: 61,
   consul: { type: 23 },
   decodedAs: 'ACLRole',
@@ -48,6 +52,7 @@ export const tokens = table({
   record: token,
   key: ({ accessorId }) => accessorId,
   unique: { secret: ({ secretHash }) => secretHash },
+  groups: { policies: ({ policies }) => policies, roles: ({ roles }) => roles, authMethod: authMethodOf },
   command: [changeAccess, bootstrapAccess],
   snapshotKind: 62,
   // Records when the ACL system was bootstrapped. Without this mark, anyone could bootstrap again.
@@ -83,6 +88,7 @@ export const bindingRules = table({
   name: accessTables.bindingRules.name,
   record: bindingRule,
   key: ({ id }) => id,
+  groups: { authMethod: authMethodOf },
   snapshotKind: 64,
   consul: { type: 25 },
   decodedAs: 'ACLBindingRule',

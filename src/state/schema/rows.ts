@@ -202,6 +202,8 @@ export class Rows<
     }
     touch(tableTopic(table), false)
     touch(recordTopic(table, storedKey(table, key)), !after)
+    // The groups of these tables have no topics of their own.
+    if (table.released) return
     for (const [group, { valuesOf, rows }] of this.#groups) {
       for (const value of new Set([...(before ? valuesOf(before) : []), ...(after ? valuesOf(after) : [])])) {
         const first = rows.getPairOrNextHigher(prefixOf(value))?.[0]
