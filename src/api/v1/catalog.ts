@@ -84,13 +84,18 @@ export function listServices(context: RegistryContext, call: Call): Promise<ApiR
   const lists = listsWanted(state, call.query)
   if (form === '' && !isFiltered) return answerTags(context, call, lists.services(), visibleTags(lists))
   const isWanted = (place: NodeWithServices, service: ServiceRecord): boolean =>
-    keep(place.node) && (!isFiltered || filter.keep(serviceNodeJson({ ...place, service }, datacenter)))
+    !isFiltered || filter.keep(serviceNodeJson({ ...place, service }, datacenter))
+  const tagsWanted = (places: readonly NodeWithServices[]): Promise<Tags> =>
+    tagsOn(
+      places.filter(({ node }) => keep(node)),
+      isWanted,
+    )
   return read(context, call, {
     query: isFiltered ? lists.nodesWithServices() : taggedNodes(state, lists),
     form: form + filter.form,
     visible: visibleOnNodes(),
     cacheable: !isFiltered,
-    encode: (places) => inTurn(ownerOf(call), async () => encodeTags(await tagsOn(places, isWanted))),
+    encode: (places) => inTurn(ownerOf(call), async () => encodeTags(await tagsWanted(places))),
   })
 }
 
