@@ -9,6 +9,7 @@ import type { Operation, TransactionOutcome } from './commands/operations.ts'
 import { tryOperations } from './commands/transaction.ts'
 import { prefixQuery } from './prefix-query.ts'
 import type {
+  CatalogCounts,
   DiscoveredLists,
   Followed,
   FollowedInstances,
@@ -19,6 +20,7 @@ import type {
   Query,
   ServiceChange,
   ServiceNames,
+  SessionCopies,
   Topic,
 } from './reader.ts'
 import type {
@@ -170,17 +172,8 @@ export class StateQueries {
     return this.#inCatalog(topics.serviceNamesTopic, ({ mesh }) => mesh.names())
   }
 
-  /** The scope keeps only the answer of `serviceNames`. */
   meshGatewayNames(): Query<readonly string[]> {
-    const topic = topics.serviceNamesTopic
-    return {
-      key: 'mesh-gateway-names',
-      topics: [topic],
-      run: () => ({
-        index: this.tables.scopes.indexOf(topic),
-        value: this.tables.catalog.mesh.meshGatewayNames(),
-      }),
-    }
+    return this.#beside(topics.serviceNamesTopic, 'mesh-gateway-names', ({ mesh }) => mesh.meshGatewayNames())
   }
 
   node(name: string): Query<NodeWithServices | undefined> {
@@ -190,6 +183,13 @@ export class StateQueries {
   nodesWithServices(): Query<readonly NodeWithServices[]> {
     const all = this.#inCatalog(topics.nodesWithServicesTopic, (catalog) => catalog.nodesWithServices())
     return inSteps(all, () => this.tables.catalog.prepareNodes())
+  }
+
+  catalogCounts(): Query<CatalogCounts> {
+    return this.#beside(topics.nodesWithServicesTopic, 'catalog-counts', (catalog) => ({
+      ...catalog.sizes(),
+      ...catalog.mesh.counter.copy(),
+    }))
   }
 
   nodesWithChecks(): Query<readonly NodeWithChecks[]> {
@@ -219,11 +219,7 @@ export class StateQueries {
 
   /** The scope keeps only the answer with overlays, but its index covers this one too. */
   #registered<T>(topic: Topic, node: string, read: (host: Host | undefined) => T): Query<T> {
-    return {
-      key: `registered ${topic}`,
-      topics: [topic],
-      run: () => ({ index: this.tables.scopes.indexOf(topic), value: read(this.tables.catalog.host(node)) }),
-    }
+    return this.#beside(topic, `registered ${topic}`, (catalog) => read(catalog.host(node)))
   }
 
   serviceChecks(service: string): Query<readonly CheckRecord[]> {
@@ -269,6 +265,11 @@ export class StateQueries {
 
   lockDelays(): Query<readonly LockDelay[]> {
     return this.#inSessions(topics.lockDelaysTopic, (sessions) => sessions.delays.all())
+  }
+
+  copySessions(): SessionCopies {
+    const { sessions } = this.tables
+    return { sessions: sessions.copy(), lockDelays: sessions.delays.copy() }
   }
 
   keyChanges(key: string, { recurse }: { readonly recurse: boolean }): Followed<KeyChange> {
@@ -336,6 +337,15 @@ export class StateQueries {
   ): Followed<T> {
     const isQuiet = (index: number): boolean => index >= this.origin && run().index <= index
     return { topics, after: (index) => after(index) ?? (isQuiet(index) ? [] : undefined) }
+  }
+
+  /** A second answer with the index of a scope, which keeps only its own. */
+  #beside<T>(topic: Topic, key: string, read: (catalog: Catalog) => T): Query<T> {
+    return {
+      key,
+      topics: [topic],
+      run: () => ({ index: this.tables.scopes.indexOf(topic), value: read(this.tables.catalog) }),
+    }
   }
 
   #inSessions<T>(topic: Topic, read: (sessions: SessionTable) => T): Query<T> {

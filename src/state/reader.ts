@@ -24,6 +24,7 @@ import type { StoreQueries, TableQueries } from './schema/table-queries.ts'
 import type { Command, RegisterCommand, SetMetadataCommand } from './commands/command.ts'
 import type { Operation, TransactionOutcome } from './commands/operations.ts'
 import type { KeyEdit, KeyVersion, VersionLimits } from './tables/key-versions.ts'
+import type { OrderedMap } from './tables/ordered-map.ts'
 
 /** A part of the state that can change. Opaque outside of `src/state`. */
 export type Topic = string
@@ -164,6 +165,21 @@ export interface CatalogLookup {
   isRegistered(command: RegisterCommand): boolean
 }
 
+export interface InstanceCounts {
+  readonly byKind: ReadonlyMap<string, number>
+  readonly native: number
+  /** As Consul counts them: those without a kind, except the servers. */
+  readonly billable: number
+}
+
+export type CatalogCounts = InstanceCounts & Omit<StateSizes, 'keys'>
+
+/** Sessions by ID and lock delays by key, at one point in time. */
+export interface SessionCopies {
+  readonly sessions: OrderedMap<SessionRecord>
+  readonly lockDelays: OrderedMap<LockDelay>
+}
+
 /** The registry as known to one server, with synchronous reads. Returned values are immutable. */
 export interface StateReader {
   readonly schema: Schema
@@ -223,6 +239,8 @@ export interface StateReader {
   node(name: string): Query<NodeWithServices | undefined>
   /** All nodes, sorted by name. */
   nodesWithServices(): Query<readonly NodeWithServices[]>
+  /** Has the index of `nodesWithServices`. */
+  catalogCounts(): Query<CatalogCounts>
   /** Like `nodesWithServices`, with all checks. */
   nodesWithChecks(): Query<readonly NodeWithChecks[]>
   nodeChecks(node: string): Query<readonly CheckRecord[]>
@@ -247,6 +265,8 @@ export interface StateReader {
   nodeSessions(node: string): Query<readonly SessionRecord[]>
   /** Keys that cannot be locked yet. */
   lockDelays(): Query<readonly LockDelay[]>
+  /** Costs nothing, and `forEachChange` compares two results in the time of their differences. */
+  copySessions(): SessionCopies
   /** Changes of one key, or of all keys with this prefix. */
   keyChanges(key: string, how: { readonly recurse: boolean }): Followed<KeyChange>
   /** Changes of `discovered`, for one reader. */

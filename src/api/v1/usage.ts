@@ -4,13 +4,13 @@ import { withoutCaller, type ApiReply } from '../../ports/request.ts'
 import { statesOf } from '../../ports/namespaces.ts'
 import { routedHeader } from '../../ports/route.ts'
 import { failure } from '../../base/failure.ts'
-import type { NodeWithServices } from '../../state/reader.ts'
+import type { CatalogCounts } from '../../state/reader.ts'
 import type { Call } from '../call.ts'
 import { encodeJson } from '../../consul-json/encode.ts'
 import { read, type RegistryContext } from '../reading/registry-context.ts'
 import { visibleToAll } from '../reading/visibility.ts'
 import { jsonReply } from '../replies.ts'
-import { forEachInSteps, runSteps } from '../../base/steps.ts'
+import { forEachInSteps } from '../../base/steps.ts'
 
 /** Kinds of services in a service mesh. `connect-native` is a property, not a kind. */
 const meshKinds = [
@@ -33,10 +33,10 @@ export async function readUsage(context: RegistryContext, call: Call): Promise<A
     throw failure('api.bad-request', { reason: '?global covers all datacenters; remove ?dc' })
   }
   const reply = await read(context, call, {
-    query: registry.state.nodesWithServices(),
+    query: registry.state.catalogCounts(),
     form: 'usage',
     visible: visibleToAll,
-    encode: async (nodes) => encodeJson(await countsOf([nodes])),
+    encode: (counts) => encodeJson(usageOf([counts], counts.nodes)),
   })
   const counts =
     context.namespaces.others().size > 0
@@ -48,41 +48,27 @@ export async function readUsage(context: RegistryContext, call: Call): Promise<A
   return jsonReply({ Usage: Object.fromEntries(usage), ...metaOf(reply) }, 200, reply.headers)
 }
 
-/** Not cached, because no index covers all namespaces. */
+/** Not cached, because no index covers all namespaces. A host counts once, however many namespaces it is in. */
 async function countAll({ registry, namespaces }: RegistryContext): Promise<object> {
-  const catalogs: (readonly NodeWithServices[])[] = []
-  for (const state of statesOf(registry.state, namespaces).values()) {
-    const query = state.nodesWithServices()
-    const steps = query.prepare?.()
-    if (steps) await runSteps(steps)
-    catalogs.push(query.run().value)
-  }
-  return countsOf(catalogs)
+  const states = [...statesOf(registry.state, namespaces).values()]
+  const catalogs = states.map((state) => state.catalogCounts().run().value)
+  const nodeNames = new Set<string>()
+  for (const nodes of states.map((state) => state.nodes().run().value))
+    await forEachInSteps(nodes, ({ name }) => nodeNames.add(name.toLowerCase()))
+  return usageOf(catalogs, nodeNames.size)
 }
 
-async function countsOf(catalogs: readonly (readonly NodeWithServices[])[]): Promise<object> {
-  const nodeNames = new Set<string>()
-  const names = new Set<string>()
-  const ofKind = new Map<string, number>()
-  const count = (kind: string): unknown => ofKind.set(kind, (ofKind.get(kind) ?? 0) + 1)
-  const counts = { all: 0, consul: 0 }
-  for (const [at, nodes] of catalogs.entries())
-    await forEachInSteps(nodes, ({ node, services }) => {
-      nodeNames.add(node.name.toLowerCase())
-      for (const { name, kind, connect } of services) {
-        names.add(`${at} ${name.toLowerCase()}`)
-        count(kind)
-        if (connect?.native) count('connect-native')
-        if (kind === '' && name === 'consul') counts.consul += 1
-      }
-      counts.all += services.length
-    })
+function usageOf(catalogs: readonly CatalogCounts[], nodes: number): object {
+  const sum = (read: (counts: CatalogCounts) => number): number =>
+    catalogs.reduce((total, counts) => total + read(counts), 0)
+  const ofKind = (kind: string): number =>
+    sum(({ native, byKind }) => (kind === 'connect-native' ? native : (byKind.get(kind) ?? 0)))
   return {
-    Services: names.size,
-    ServiceInstances: counts.all,
-    ConnectServiceInstances: Object.fromEntries(meshKinds.map((kind) => [kind, ofKind.get(kind) ?? 0])),
-    BillableServiceInstances: (ofKind.get('') ?? 0) - counts.consul,
-    Nodes: nodeNames.size,
+    Services: sum(({ services }) => services),
+    ServiceInstances: sum(({ instances }) => instances),
+    ConnectServiceInstances: Object.fromEntries(meshKinds.map((kind) => [kind, ofKind(kind)])),
+    BillableServiceInstances: sum(({ billable }) => billable),
+    Nodes: nodes,
   }
 }
 

@@ -30,7 +30,7 @@ export type DueStep = Pick<Timer, 'protection' | 'command'>
 type State = Pick<StateReader, 'table'>
 
 export class Schedule {
-  readonly #deadlines = new Deadlines<Timer>({ keyOf: ({ key }) => key, msOf: ({ afterMs }) => afterMs })
+  readonly #deadlines = new Deadlines()
   /** A service's record changes whenever its instances' records do, so unchanged services are not scanned again. */
   readonly #instanceTimers = new WeakMap<Protection, readonly Timer[]>()
 
@@ -46,9 +46,17 @@ export class Schedule {
       ...this.#timersOfInstances(each, state),
       ...phaseTimers(each, now),
     ])
-    this.#deadlines.follow(timers, now.monotonicMs)
-    const due = this.#deadlines.due(now.monotonicMs)
+    this.#follow(timers, now.monotonicMs)
+    const due = timers.filter(({ key }) => this.#deadlines.get(key) <= now.monotonicMs)
     return [...new Map(due.map((timer) => [kindOf(timer), timer])).values()]
+  }
+
+  #follow(timers: readonly Timer[], nowMs: number): void {
+    const deadlines = this.#deadlines
+    const current = new Set(timers.map(({ key }) => key))
+    for (const key of deadlines.keys()) if (!current.has(key)) deadlines.set(key, Infinity)
+    for (const { key, afterMs } of timers)
+      if (deadlines.get(key) === Infinity) deadlines.set(key, nowMs + afterMs)
   }
 
   #timersOfInstances(protection: Protection, state: State): readonly Timer[] {

@@ -1,46 +1,53 @@
-interface Lifetime<Item> {
-  keyOf(item: Item): string
-  /** The item's lifetime from when it was first seen or last renewed; `Infinity` if it does not expire. */
-  msOf(item: Item): number
+import btree from 'sorted-btree'
+import { compareText } from '../../base/order.ts'
+
+interface Deadline {
+  readonly key: string
+  readonly endMs: number
 }
 
-/** Expiry times of items with a time to live. */
-export class Deadlines<Item> {
-  readonly #lifetime: Lifetime<Item>
-  #items: readonly Item[] = []
-  #ends = new Map<string, number>()
+const soonestFirst = (a: Deadline, b: Deadline): number => a.endMs - b.endMs || compareText(a.key, b.key)
 
-  constructor(lifetime: Lifetime<Item>) {
-    this.#lifetime = lifetime
+/** A priority queue of keys, by the time at which each is due. */
+export class Deadlines {
+  readonly #byKey = new Map<string, Deadline>()
+  readonly #queue = new btree.default<Deadline, undefined>(undefined, soonestFirst)
+
+  get size(): number {
+    return this.#byKey.size
   }
 
-  /** Sets the current items. New ones start their time to live, missing ones are removed. */
-  follow(items: readonly Item[], nowMs: number): void {
-    if (items === this.#items) return
-    this.#items = items
-    const { keyOf, msOf } = this.#lifetime
-    const known = this.#ends
-    this.#ends = new Map(
-      items.map((item) => [keyOf(item), known.get(keyOf(item)) ?? nowMs + msOf(item)] as const),
-    )
-  }
-
-  /** Restarts the time to live. False if it has already expired. */
-  renew(item: Item, nowMs: number): boolean {
-    const key = this.#lifetime.keyOf(item)
-    if ((this.#ends.get(key) ?? Infinity) <= nowMs) return false
-    this.#ends.set(key, nowMs + this.#lifetime.msOf(item))
-    return true
-  }
-
-  due(nowMs: number): readonly Item[] {
-    return this.#items.filter((item) => (this.#ends.get(this.#lifetime.keyOf(item)) ?? Infinity) <= nowMs)
-  }
-
-  /** `Infinity` if nothing expires. */
+  /** `Infinity` if there is none. */
   get next(): number {
-    let next = Infinity
-    for (const end of this.#ends.values()) if (end < next) next = end
-    return next
+    return this.#queue.minKey()?.endMs ?? Infinity
+  }
+
+  keys(): Iterable<string> {
+    return this.#byKey.keys()
+  }
+
+  /** `Infinity` if the key has no deadline. */
+  get(key: string): number {
+    return this.#byKey.get(key)?.endMs ?? Infinity
+  }
+
+  /** `Infinity` removes the key. */
+  set(key: string, endMs: number): void {
+    const old = this.#byKey.get(key)
+    if (old) this.#queue.delete(old)
+    if (endMs === Infinity) return void this.#byKey.delete(key)
+    const deadline = { key, endMs }
+    this.#byKey.set(key, deadline)
+    this.#queue.set(deadline, undefined)
+  }
+
+  /** The longest overdue first. They stay in the queue. */
+  due(nowMs: number, countMax: number): readonly string[] {
+    const keys: string[] = []
+    for (const { key, endMs } of this.#queue.keys()) {
+      if (endMs > nowMs || keys.length === countMax) break
+      keys.push(key)
+    }
+    return keys
   }
 }

@@ -15,7 +15,7 @@ import {
 } from '../../state/index.ts'
 import { entryOf } from '../machine.ts'
 import { AwakeTime } from './awake-time.ts'
-import { Deadlines } from './deadlines.ts'
+import { RecordTimers } from './record-timers.ts'
 import type { LeaderTask } from './task-loop.ts'
 
 interface KeeperParts {
@@ -33,8 +33,8 @@ const endedAtOnce = 256
 
 export class SessionKeeper {
   readonly #parts: KeeperParts
-  #sessions = newSessionDeadlines()
-  #delays = newDelayDeadlines()
+  #sessions = newSessionTimers()
+  #delays = newDelayTimers()
   /** The number of restores when the timers started. */
   #restores = 0
   #leading = false
@@ -62,55 +62,53 @@ export class SessionKeeper {
   /** Number of sessions that expire unless renewed; undefined on servers that do not lead. */
   get active(): number | undefined {
     if (!this.#leading) return undefined
-    const sessions = this.#parts.state.sessions().run().value
-    return sessions.filter(({ ttl }) => ttl !== '').length
+    this.#follow()
+    return this.#sessions.size
   }
 
   /** Restarts the TTL of a session; undefined if it has ended. Throws `raft.not-leader` on other servers. */
   renew(id: string): SessionRecord | undefined {
     if (!this.#leading) throw failure('raft.not-leader')
-    this.#followRestores()
-    const session = this.#parts.state.session(id).run().value
-    return session && this.#sessions.renew(session, this.#time.nowMs()) ? session : undefined
+    const nowMs = this.#follow()
+    return this.#sessions.renew(id, nowMs)
   }
 
   #restartTimers(): void {
     this.#restores = this.#parts.state.restores
-    this.#sessions = newSessionDeadlines()
-    this.#delays = newDelayDeadlines()
+    this.#sessions = newSessionTimers()
+    this.#delays = newDelayTimers()
   }
 
-  /** A migration restores the same sessions repeatedly, while their holders renew them in the other cluster. */
-  #followRestores(): void {
-    if (this.#restores !== this.#parts.state.restores) this.#restartTimers()
+  /** Brings the timers up to date with the state, and returns the time. */
+  #follow(): number {
+    const { state } = this.#parts
+    // A migration restores the same sessions repeatedly, while their holders renew them in the other cluster.
+    if (this.#restores !== state.restores) this.#restartTimers()
+    const nowMs = this.#time.nowMs()
+    const { sessions, lockDelays } = state.copySessions()
+    this.#sessions.follow(sessions, nowMs)
+    this.#delays.follow(lockDelays, nowMs)
+    return nowMs
   }
 
   async #endDue(): Promise<number> {
     const { raft, state } = this.#parts
-    const nowMs = this.#time.nowMs()
-    this.#followRestores()
-    this.#sessions.follow(state.sessions().run().value, nowMs)
-    this.#delays.follow(state.lockDelays().run().value, nowMs)
-    const ids = this.#sessions.due(nowMs).map(({ id }) => id)
-    const delays = this.#delays.due(nowMs).map(({ key, since }) => ({ key, since }))
+    const nowMs = this.#follow()
+    const ids = this.#sessions.due(nowMs, endedAtOnce).map(({ id }) => id)
+    const delays = this.#delays.due(nowMs, endedAtOnce).map(({ key, since }) => ({ key, since }))
     if (ids.length + delays.length === 0)
       return Math.min(this.#sessions.next - nowMs, this.#delays.next - nowMs, pollIntervalMs)
     const command: Command =
-      ids.length > 0
-        ? { type: 'end-sessions', ids: ids.slice(0, endedAtOnce) }
-        : { type: 'end-lock-delays', delays: delays.slice(0, endedAtOnce) }
+      ids.length > 0 ? { type: 'end-sessions', ids } : { type: 'end-lock-delays', delays }
     await raft.propose(entryOf(command, state))
     return 0
   }
 }
 
-function newSessionDeadlines(): Deadlines<SessionRecord> {
-  return new Deadlines({
-    keyOf: ({ id }) => id,
-    msOf: ({ ttl }) => grace * (parseDurationMs(ttl) || Infinity),
-  })
+function newSessionTimers(): RecordTimers<SessionRecord> {
+  return new RecordTimers({ msOf: ({ ttl }) => grace * (parseDurationMs(ttl) || Infinity) })
 }
 
-function newDelayDeadlines(): Deadlines<LockDelay> {
-  return new Deadlines({ keyOf: ({ key, since }) => `${since} ${key}`, msOf: ({ delayMs }) => delayMs })
+function newDelayTimers(): RecordTimers<LockDelay> {
+  return new RecordTimers({ msOf: ({ delayMs }) => delayMs })
 }

@@ -94,8 +94,7 @@ export class Catalog {
   }
 
   sizes(): Omit<StateSizes, 'keys'> {
-    const instances = this.#groups.valuesArray().reduce((sum, group) => sum + group.size, 0)
-    return { nodes: this.#hosts.size, services: this.#groups.size, instances }
+    return { nodes: this.#hosts.size, services: this.#groups.size, instances: this.mesh.counter.all }
   }
 
   /** The current content, unaffected by later writes. */

@@ -5,6 +5,7 @@ import type { CheckRecord, CheckStatus, ServiceData, ServiceInstance, ServiceRec
 import { OrderedMap } from '../tables/ordered-map.ts'
 import { connectTopic, foldCase } from '../topics.ts'
 import type { Instance } from './host.ts'
+import { InstanceCounter } from './instance-counts.ts'
 import { slotOf } from './service-group.ts'
 
 /** The service that the mesh reaches through this instance. Undefined if there is none. */
@@ -30,6 +31,8 @@ export interface MeshIndexEvents {
 }
 
 export class MeshIndex {
+  /** Of all instances, also those outside the mesh. */
+  readonly counter = new InstanceCounter()
   readonly #events: MeshIndexEvents
   /** By case-folded name of the service, then by slot. */
   readonly #byName = new Map<string, OrderedMap<Instance>>()
@@ -81,6 +84,8 @@ export class MeshIndex {
     const [before, after] = [old && meshNameOf(old), now && meshNameOf(now)]
     if (old && before !== undefined) this.#remove(instance, old, foldCase(before), listener)
     if (now && after !== undefined) this.#add(instance, now, foldCase(after), listener)
+    if (old) this.counter.count(old, -1)
+    if (now) this.counter.count(now, 1)
     recount(this.#counts.inMesh, before, after, listener)
     recount(this.#counts.plain, plainNameOf(old), plainNameOf(now), listener)
     const [was, is] = [meshGatewayNameOf(old), meshGatewayNameOf(now)]

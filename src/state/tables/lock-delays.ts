@@ -45,6 +45,11 @@ export class LockDelays {
     return this.#byKey.valuesArray()
   }
 
+  /** By key. It costs nothing, and later changes leave it alone. */
+  copy(): OrderedMap<LockDelay> {
+    return this.#byKey.clone()
+  }
+
   /** Whether the key cannot be locked yet. */
   has(key: string): boolean {
     return this.#byKey.size > 0 && this.#byKey.has(key)

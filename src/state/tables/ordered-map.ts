@@ -1,4 +1,5 @@
 import btree from 'sorted-btree'
+import diff from 'sorted-btree/extended/diffAgainst.js'
 
 /**
  * A map sorted by the UTF-16 code units of its keys. `clone()` costs
@@ -41,4 +42,19 @@ export function firstEntries<V>(
   limit: number,
 ): readonly (readonly [string, V])[] {
   return map.getRange(low, high, false, limit).slice(0, limit)
+}
+
+/** Reports each key whose value was added, replaced or removed. It skips the nodes that two clones of a map still share. */
+export function forEachChange<V>(
+  before: OrderedMap<V>,
+  after: OrderedMap<V>,
+  report: (key: string, value: V | undefined) => void,
+): void {
+  diff.default(
+    after,
+    before,
+    report,
+    (key) => report(key, undefined),
+    (key, value) => report(key, value),
+  )
 }

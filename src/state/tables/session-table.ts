@@ -68,6 +68,11 @@ export class SessionTable {
     return this.#sessions.valuesArray()
   }
 
+  /** By ID. It costs nothing, and later changes leave it alone. */
+  copy(): OrderedMap<SessionRecord> {
+    return this.#sessions.clone()
+  }
+
   onNode(node: string): readonly SessionRecord[] {
     return withPrefix(this.#byNode, slotOf({ node, id: '' }))
   }
