@@ -1,6 +1,7 @@
-import { forEachInSteps, isShort, TimeSlice } from '../base/steps.ts'
+import { forEachInSteps, isShort, runSteps, TimeSlice, type Steps } from '../base/steps.ts'
 import { growList, releaseList } from '../base/system/growing-lists.ts'
 import { memory } from '../base/system/memory.ts'
+import type { Pages } from '../state/reader.ts'
 
 export function encodeJson(value: unknown): Buffer {
   return Buffer.from(JSON.stringify(value))
@@ -17,6 +18,10 @@ const wholeBytesMax = (): number => Math.min(16_777_216, memory.totalBytes / 6)
 const pieceLength = 262_144
 /** A list of few rows with less text does not wait for memory. */
 const smallLengthMax = 65_536
+/** Every so many rows are measured to estimate the length of a list. A prime, so that a repeating pattern does not mislead. */
+const sampleDistance = 127
+/** Shorter lists are not worth an estimate. */
+const estimatedBytesMin = 1_048_576
 
 /** Returns undefined to omit the row. It may run again later, with the same result. */
 type RowText<Row> = (row: Row) => string | undefined
@@ -32,7 +37,7 @@ export function encodeRows<Row>(rows: readonly Row[], rowText: RowText<Row>): En
       // A list that has to wait starts over, so that it holds no text meanwhile.
       if (text.length >= smallLengthMax && !memory.hasRoom('lists', text.length))
         return encodePages([rows], rowText)
-      return collect(fromStart([rows], rowText), piecesOf([rows.slice(next)], rowText, text), text.length)
+      return collect([rows], rowText, piecesOf([rows.slice(next)], rowText, text), text.length)
     }
     text += withComma(rowText(rows[next++] as Row))
   }
@@ -52,15 +57,8 @@ export function encodeCached<Row>(
 }
 
 /** Like `encodeRows`, for a paged list that may be read several times. */
-export function encodePages<Row>(pages: Iterable<readonly Row[]>, rowText: RowText<Row>): Promise<Encoded> {
-  return collect(fromStart(pages, rowText))
-}
-
-function fromStart<Row>(
-  pages: Iterable<readonly Row[]>,
-  rowText: RowText<Row>,
-): () => AsyncGenerator<Buffer> {
-  return () => piecesOf(pages, rowText, '')
+export function encodePages<Row>(pages: Pages<Row>, rowText: RowText<Row>): Promise<Encoded> {
+  return collect(pages, rowText)
 }
 
 /** Wraps an encoded text in a prefix and a suffix. */
@@ -94,7 +92,7 @@ const openBracket = 0x5b
 
 /** `start` is the text of earlier rows, with a comma before each. */
 async function* piecesOf<Row>(
-  pages: Iterable<readonly Row[]>,
+  pages: Pages<Row>,
   rowText: RowText<Row>,
   start: string,
 ): AsyncGenerator<Buffer> {
@@ -128,18 +126,21 @@ async function* piecesOf<Row>(
  * Joins the pieces unless they are too long. A long text does not keep its beginning for the readers, because each stalled
  * client would hold a copy of it. `first` may continue a text of `begunLength`.
  */
-async function collect(
-  encode: () => AsyncGenerator<Buffer>,
-  first = encode(),
+async function collect<Row>(
+  pages: Pages<Row>,
+  rowText: RowText<Row>,
+  first = piecesOf(pages, rowText, ''),
   begunLength = pieceLength,
 ): Promise<Encoded> {
   const pieces: Buffer[] = []
   let bytes = 0
+  let looksLong: boolean | undefined
   try {
     if (begunLength >= smallLengthMax) await growList(pieces, begunLength)
     for await (const piece of first) {
       bytes += piece.length
-      if (bytes > wholeBytesMax()) return { [Symbol.asyncIterator]: encode }
+      if (bytes >= estimatedBytesMin) looksLong ??= await runSteps(looksTooLong(pages, rowText))
+      if (looksLong || bytes > wholeBytesMax()) return longText(pages, rowText)
       pieces.push(piece)
       if (piece.length >= pieceLength) await growList(pieces, piece.length)
     }
@@ -147,6 +148,30 @@ async function collect(
   } finally {
     releaseList(pieces)
   }
+}
+
+function longText<Row>(pages: Pages<Row>, rowText: RowText<Row>): LongText {
+  return { [Symbol.asyncIterator]: () => piecesOf(pages, rowText, '') }
+}
+
+/**
+ * Spares a long list from being encoded up to the limit in vain. It goes by the median of a sample, because a few large rows
+ * must not turn a short list into a `LongText`, which its readers cannot share.
+ */
+function* looksTooLong<Row>(pages: Pages<Row>, rowText: RowText<Row>): Steps<boolean> {
+  const lengths: number[] = []
+  const exceeds = (rows: number): boolean =>
+    rows * (lengths.sort((a, b) => a - b)[lengths.length >> 1] ?? 0) > wholeBytesMax()
+  let count = 0
+  for (const rows of pages) {
+    for (let at = lengths.length * sampleDistance - count; at < rows.length; at += sampleDistance)
+      yield lengths.push(withComma(rowText(rows[at] as Row)).length)
+    count += rows.length
+    // Visiting all pages would slow a list that fits by a third.
+    if (!isShort(count) && !exceeds(pages.rowsMax ?? Infinity)) return false
+    yield
+  }
+  return !isShort(count) && exceeds(count)
 }
 
 async function joined(pieces: readonly Buffer[]): Promise<Buffer> {

@@ -28,21 +28,27 @@ export function* recordPages(
   { tombstones = false } = {},
 ): Generator<readonly KvRecord[]> {
   const low = byteOrdered(prefix)
-  let page: KvRecord[] = []
-  let looked = 0
-  for (const [slot, record] of records.entries(low, [])) {
-    if (!slot.startsWith(low)) break
-    const isShown = tombstones || record.createIndex !== 0
-    if (isShown && !(unswept.length > 0 && isDeleted(unswept, slot, record))) page.push(record)
-    looked += 1
-    if (looked % pageSize > 0) continue
+  for (let from: string | undefined = low; from !== undefined;) {
+    const page: KvRecord[] = []
+    let next: string | undefined
+    // Faster than an iterator, and it compares only the keys at the edges of each node.
+    records.forRange(from, endOfPrefix(low), false, (slot, record, looked) => {
+      if (looked === pageSize) return { break: (next = slot) }
+      const isShown = tombstones || record.createIndex !== 0
+      if (isShown && !(unswept.length > 0 && isDeleted(unswept, slot, record))) page.push(record)
+      return undefined
+    })
     yield page
-    page = []
+    from = next
   }
-  yield page
 }
 
 export function* namePages(view: KeyView, cut: Cut): Generator<readonly string[]> {
+  if (cut.separator !== '') return yield* folderPages(view, cut)
+  for (const page of recordPages(view, cut.prefix)) yield shownNames(page, cut)
+}
+
+function* folderPages(view: KeyView, cut: Cut): Generator<readonly string[]> {
   const low = byteOrdered(cut.prefix)
   let names: string[] = []
   let last: string | undefined

@@ -1,11 +1,11 @@
-import type { Answer, ListQuery } from './reader.ts'
+import type { Answer, ListQuery, Pages } from './reader.ts'
 import type { KvTable } from './tables/kv-table.ts'
 import * as topics from './topics.ts'
 
 interface Reading<Row> {
   readonly key: string
   readonly run: (kv: KvTable) => Answer<readonly Row[]>
-  readonly pages: (kv: KvTable) => Iterable<readonly Row[]> | undefined
+  readonly pages: (kv: KvTable) => Pages<Row> | undefined
 }
 
 /** A list of what is below a prefix. If the prefix has no keys, every change of any key counts. */

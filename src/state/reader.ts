@@ -87,7 +87,13 @@ export interface ListQuery<Row> extends Query<readonly Row[]> {
   /**
    * Returns a long list as of this call, in pages of less than a millisecond each. Undefined for short lists.
    */
-  pages(): Iterable<readonly Row[]> | undefined
+  pages(): Pages<Row> | undefined
+}
+
+/** The rows of a long list. They may be iterated several times. */
+export interface Pages<Row> extends Iterable<readonly Row[]> {
+  /** An upper bound, if it is known without a visit to the pages. */
+  readonly rowsMax?: number
 }
 
 export type { KeyChange, KeyEdit, KeyVersion, VersionLimits }

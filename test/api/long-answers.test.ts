@@ -5,7 +5,7 @@ import { afterEach, expect, test } from 'vitest'
 import { ApiClient } from '../../src/api/client/client.ts'
 import { startListener } from '../../src/api/index.ts'
 import { encodedReply } from '../../src/api/replies.ts'
-import { encodeRows } from '../../src/consul-json/encode.ts'
+import { encodePages, encodeRows, wholeOf } from '../../src/consul-json/encode.ts'
 import { apiRequest, type ApiHandler } from '../../src/ports/request.ts'
 import { tokens } from '../support/access-control.ts'
 import type { LocalRegistry } from '../support/local-registry.ts'
@@ -128,4 +128,45 @@ test('the header about hidden rows also covers the end of a long list', async ()
   expect(await isFiltered()).toBe(false)
   set(world, 'z')
   expect(await isFiltered()).toBe(true)
+})
+
+/** Encodes 20 pages of 1,000 texts, and counts the visits. */
+async function encodeCounting(lengthOf: (row: number) => number) {
+  const counts = { rows: 0, pages: 0 }
+  const pages = {
+    rowsMax: 20_000,
+    *[Symbol.iterator]() {
+      for (let page = 0; page < 20; page++) {
+        counts.pages++
+        yield Array.from({ length: 1_000 }, (_, at) => page * 1_000 + at)
+      }
+    },
+  }
+  const encoded = await encodePages(pages, (row) => {
+    counts.rows++
+    return `"${'x'.repeat(lengthOf(row))}"`
+  })
+  expect(JSON.parse((await wholeOf(encoded)).toString())).toHaveLength(20_000)
+  return { ...counts, isWhole: Buffer.isBuffer(encoded) }
+}
+
+test('only the beginning and a sample of a long list are encoded twice', async () => {
+  const { isWhole, rows } = await encodeCounting(() => 1_000)
+  expect(isWhole).toBe(false)
+  expect(rows).toBeLessThan(22_000)
+})
+
+test('the estimate for a list that fits visits only its beginning', async () => {
+  expect(await encodeCounting(() => 100)).toMatchObject({ isWhole: true, pages: 22 })
+})
+
+test.each([
+  ['a few large rows', (row: number) => (row < 4 ? 500_000 : 10)],
+  ['long rows at the beginning', (row: number) => (row < 5_000 ? 1_500 : 10)],
+])('%s do not keep a short list from being shared', async (_, lengthOf) => {
+  expect(await encodeCounting(lengthOf)).toMatchObject({ isWhole: true })
+})
+
+test('a long list that the sample misses is not kept in memory either', async () => {
+  expect(await encodeCounting((row) => (row % 100 === 1 ? 100_000 : 10))).toMatchObject({ isWhole: false })
 })

@@ -7,7 +7,7 @@ import { ownBytes } from '../../base/own-bytes.ts'
 import { memory, type Cache } from '../../base/system/memory.ts'
 import type { Authorizer, Permission } from '../../ports/access.ts'
 import { encodePages, type Encoded } from '../../consul-json/encode.ts'
-import type { Answer, Query, StateReader } from '../../state/reader.ts'
+import type { Answer, Pages, Query, StateReader } from '../../state/reader.ts'
 import type { RowVisibility, Visibility } from './visibility.ts'
 
 /** A state query together with its response format. */
@@ -34,8 +34,8 @@ export interface Question<T> {
 }
 
 export interface LongList<Row> {
-  /** Returns the rows in pages, which may be iterated several times. Undefined if the list is short. */
-  pages(): Iterable<readonly Row[]> | undefined
+  /** Undefined if the list is short. */
+  pages(): Pages<Row> | undefined
   rowText(row: Row): string
 }
 
@@ -223,7 +223,7 @@ const isCached = (answer: EncodedAnswer): answer is CachedAnswer => 'wholeFor' i
 /** Encodes the rows of a long list that the caller may see. */
 async function encodePart<T>(
   { long, encode, visible }: Question<T>,
-  pages: Iterable<readonly unknown[]>,
+  pages: Pages<unknown>,
   viewer: Authorizer,
 ): Promise<Pick<EncodedAnswer, 'body' | 'isPartial'>> {
   const { rowText } = long as LongList<unknown>

@@ -8,7 +8,7 @@ import type { History } from '../history.ts'
 import { namePages, pageSize, recordPages, shownNames, type Cut, type KeyView } from '../key-pages.ts'
 import { LongPrefixes } from './long-prefixes.ts'
 import { byteOrdered, endOfPrefix, OrderedMap } from './ordered-map.ts'
-import type { Answer } from '../reader.ts'
+import type { Answer, Pages } from '../reader.ts'
 import type { KvRecord, SessionRecord, Stamped } from '../records.ts'
 import type { StateHash } from '../state-hash.ts'
 import { ExpiringKeys, refuseLocked } from './expiring-keys.ts'
@@ -281,11 +281,11 @@ export class KvTable {
   }
 
   /** The current content of a long list, which can be read several times. Undefined for short ones. */
-  pages(prefix: string): Iterable<readonly KvRecord[]> | undefined {
+  pages(prefix: string): Pages<KvRecord> | undefined {
     return this.#pages(prefix, (view) => recordPages(view, prefix))
   }
 
-  keyPages(cut: Cut): Iterable<readonly string[]> | undefined {
+  keyPages(cut: Cut): Pages<string> | undefined {
     return this.#pages(cut.prefix, (view) => namePages(view, cut))
   }
 
@@ -295,10 +295,11 @@ export class KvTable {
     return this.#shortList(prefix) ?? { tree: { [Symbol.iterator]: () => recordPages(view, prefix) } }
   }
 
-  #pages<T>(prefix: string, read: (view: KeyView) => Iterator<T>): Iterable<T> | undefined {
-    if (!this.#long.get(prefix)?.live) return undefined
+  #pages<T>(prefix: string, read: (view: KeyView) => Iterator<readonly T[]>): Pages<T> | undefined {
+    const rowsMax = this.#long.get(prefix)?.live
+    if (!rowsMax) return undefined
     const view = this.#view()
-    return { [Symbol.iterator]: () => read(view) }
+    return { rowsMax, [Symbol.iterator]: () => read(view) }
   }
 
   /** Returns undefined for a long list, which is measured by then. */
