@@ -182,7 +182,7 @@ function valueIn(object: Members, { key, type, isOptional }: Row): unknown {
 /** As `omitempty` in Go, for which a structure is never empty. */
 function isEmpty(value: unknown, { kind }: Shape): boolean {
   if (!isObject(value)) return !value
-  return kind !== 'object' && Object.keys(value).length === 0
+  return kind !== 'object' && (Array.isArray(value) ? value : Object.keys(value)).length === 0
 }
 
 function shapeOf(named: ReadonlyMap<string, Row>): Shape {
@@ -197,13 +197,16 @@ function jsonWriter(
   { jsonOrder = [], unsupported = {} }: RecordOptions,
 ): (object: Members) => Members {
   const names = [...new Set([...jsonOrder, ...named.keys(), ...Object.keys(unsupported)])]
+  // An object that grows by computed keys becomes a hash table after 16, which is slow to copy and to encode.
+  const blank = Object.fromEntries(names.map((name) => [name, unsupported[name]]))
+  // All with the same keys, so that V8 finds them quickly.
+  const writers = Array.from(named, ([name, { key, type, empty, isOptional }]) => {
+    return { name, key, type, empty, isOptional } as Row & { readonly name: string }
+  })
   return (object) => {
-    const json: Record<string, unknown> = {}
+    const json = { ...blank }
     // Omitted fields stay as undefined, so that they keep their place if a caller fills them in.
-    for (const name of names) {
-      const row = named.get(name)
-      json[name] = row ? fieldJson(valueIn(object, row), row) : unsupported[name]
-    }
+    for (const row of writers) json[row.name] = fieldJson(valueIn(object, row), row)
     return json
   }
 }

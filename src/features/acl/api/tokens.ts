@@ -62,17 +62,19 @@ export async function listTokens(context: AclContext, call: Call): Promise<ApiRe
   const local = all.run().value.find(({ isLocal }) => isLocal)
   if (!knowsToken(context, local)) return askPrimary(context, call)
   const isWanted = filterOf(call.query)
-  const isValid = (token: TokenRecord): boolean => !isExpired(token, registry.nowMs())
+  const validNow = (tokens: readonly TokenRecord[]): TokenRecord[] => {
+    const nowMs = registry.nowMs()
+    return tokens.filter((token) => !isExpired(token, nowMs))
+  }
   // Expired tokens stay in the state until the leader removes them.
-  const expired = all.run().value.length - all.run().value.filter(isValid).length
+  const expired = all.run().value.length - validNow(all.run().value).length
   return read(context, call, {
     query: withNames(all, access),
     form: `${call.query.toString()} ${expired}`,
     visible: visibleTokens,
     encode: (tokens) =>
-      encodeRows(
-        tokens.filter((token) => isValid(token) && isWanted(token)),
-        (token) => JSON.stringify(tokenJson(token, nameOf(access))),
+      encodeRows(validNow(tokens).filter(isWanted), (token) =>
+        JSON.stringify(tokenJson(token, nameOf(access))),
       ),
   })
 }

@@ -13,16 +13,17 @@ export type NameOf = (kind: 'policies' | 'roles', id: string) => string | undefi
 
 /** Omits links to records that do not exist. */
 function links(ids: readonly string[], kind: 'policies' | 'roles', nameOf: NameOf): object[] | undefined {
-  const found = ids.flatMap((id) => {
-    const name = nameOf(kind, id)
-    return name === undefined ? [] : [{ ID: id, Name: name }]
-  })
+  const found = ids.map((ID) => ({ ID, Name: nameOf(kind, ID) })).filter(({ Name }) => Name !== undefined)
   return found.length > 0 ? found : undefined
 }
 
 export function tokenJson(record: TokenRecord, nameOf: NameOf): object {
-  const [Policies, Roles] = [links(record.policies, 'policies', nameOf), links(record.roles, 'roles', nameOf)]
-  return { ...token.toJson(record), Policies, Roles, ...(record.person && { Person: record.person }) }
+  // Long lists spend their time here, so this fills in the object instead of copying it.
+  const json: Record<string, unknown> = token.toJson(record)
+  json['Policies'] = links(record.policies, 'policies', nameOf)
+  json['Roles'] = links(record.roles, 'roles', nameOf)
+  if (record.person) json['Person'] = record.person
+  return json
 }
 
 export function policyJson(record: PolicyRecord): object {
