@@ -64,6 +64,7 @@ const algorithms: Readonly<Record<string, x509.AlgorithmIdentifier>> = {
 export function createCertificate(request: CertificateRequest): string {
   const { issuer, subject, publicKey, notBefore, notAfter } = request
   const algorithm = algorithms[issuer.key.asymmetricKeyType ?? ''] ?? ecdsaWithSha256
+  const spki = spkiOf(publicKey)
   const content = new x509.TBSCertificate({
     version: x509.Version.v3,
     serialNumber: arrayOf(positive(request.serialNumber ?? randomBytes(16))),
@@ -71,12 +72,10 @@ export function createCertificate(request: CertificateRequest): string {
     issuer: 'name' in issuer ? nameOf(issuer.name) : contentOf(issuer.certificate).subject,
     validity: new x509.Validity({ notBefore, notAfter }),
     subject: subject instanceof X509Certificate ? contentOf(subject).subject : nameOf(subject),
-    subjectPublicKeyInfo: AsnConvert.parse(spkiOf(publicKey), x509.SubjectPublicKeyInfo),
-    extensions: new x509.Extensions(extensionsOf(request)),
+    subjectPublicKeyInfo: AsnConvert.parse(spki, x509.SubjectPublicKeyInfo),
+    extensions: new x509.Extensions(extensionsOf(request, request.keyId ?? keyIdOf(spki))),
   })
-  const bytes = Buffer.from(AsnConvert.serialize(content))
-  const signature = signatureOf(bytes, issuer.key)
-  return pemOf(content, arrayOf(signature))
+  return pemOf(content, (bytes) => signatureOf(bytes, issuer.key))
 }
 
 /** Returns PEM in which the certificate names itself as its issuer. The signature is no longer valid, so it serves only as a trust anchor. */
@@ -86,24 +85,39 @@ export function asSelfIssued(certificate: X509Certificate): string {
   content.issuer = content.subject
   content.signature = algorithms[certificate.publicKey.asymmetricKeyType ?? ''] ?? ecdsaWithSha256
   content.extensions = new x509.Extensions(kept)
-  return pemOf(content, signatureValue)
+  return pemOf(content, () => Buffer.from(signatureValue))
 }
 
-function pemOf(content: x509.TBSCertificate, signatureValue: ArrayBuffer): string {
-  const certificate = new x509.Certificate({
-    tbsCertificate: content,
-    signatureAlgorithm: content.signature,
-    signatureValue,
-  })
-  const lines =
-    Buffer.from(AsnConvert.serialize(certificate))
-      .toString('base64')
-      .match(/.{1,64}/g) ?? []
+/** Wraps the bytes that were signed, because the library would encode the content a second time. */
+function pemOf(content: x509.TBSCertificate, sign: (bytes: Buffer) => Buffer): string {
+  const bytes = Buffer.from(AsnConvert.serialize(content))
+  const algorithm = Buffer.from(AsnConvert.serialize(content.signature))
+  const signature = tagged(bitStringTag, [Buffer.of(0), sign(bytes)])
+  const certificate = tagged(sequenceTag, [bytes, algorithm, signature])
+  const lines = certificate.toString('base64').match(/.{1,64}/g) ?? []
   return `-----BEGIN CERTIFICATE-----\n${lines.join('\n')}\n-----END CERTIFICATE-----\n`
 }
 
+const [bitStringTag, sequenceTag] = [0x03, 0x30]
+
+/** A value in DER: its tag, its length, and the parts. A length from 128 begins with the number of its bytes. */
+function tagged(tag: number, parts: readonly Buffer[]): Buffer {
+  const value = Buffer.concat(parts)
+  const digits: number[] = []
+  for (let rest = value.length; rest > 0; rest >>= 8) digits.unshift(rest & 0xff)
+  const length = value.length < 0x80 ? [value.length] : [0x80 | digits.length, ...digits]
+  return Buffer.concat([Buffer.of(tag, ...length), value])
+}
+
+/** Parsing the issuer's certificate takes as long as creating a leaf. */
+const contents = new WeakMap<X509Certificate, x509.TBSCertificate>()
+
+/** All callers share the result, so none may change it. */
 export function contentOf(certificate: X509Certificate): x509.TBSCertificate {
-  return AsnConvert.parse(certificate.raw, x509.Certificate).tbsCertificate
+  const content =
+    contents.get(certificate) ?? AsnConvert.parse(certificate.raw, x509.Certificate).tbsCertificate
+  contents.set(certificate, content)
+  return content
 }
 
 /**
@@ -125,14 +139,14 @@ function nameOf(name: CertificateName): x509.Name {
   return new x509.Name(parts)
 }
 
-function extensionsOf(request: CertificateRequest): x509.Extension[] {
-  const { issuer, publicKey, isAuthority = false, purposes = [], permittedDomains = [] } = request
+function extensionsOf(request: CertificateRequest, keyId: ArrayBuffer): x509.Extension[] {
+  const { issuer, isAuthority = false, purposes = [], permittedDomains = [] } = request
   const { keyCertSign, cRLSign, digitalSignature } = x509.KeyUsageFlags
   const usage = new x509.KeyUsage(isAuthority ? keyCertSign | cRLSign : digitalSignature)
-  const issuerId = 'name' in issuer ? keyIdOf(issuer.key) : ownIdOf(issuer.certificate)
+  const issuerId = 'name' in issuer ? keyIdOf(spkiOf(issuer.key)) : ownIdOf(issuer.certificate)
   const keyIdentifier = issuerId && new x509.KeyIdentifier(issuerId)
   const names = alternativeNames(request)
-  const { subject, pathLength, keyId = keyIdOf(publicKey) } = request
+  const { subject, pathLength } = request
   const constraints = new x509.BasicConstraints({
     cA: isAuthority,
     ...(pathLength !== undefined && { pathLenConstraint: pathLength }),
@@ -225,8 +239,8 @@ export function extensionIn<T>(
   return found && AsnConvert.parse(found.extnValue.buffer, type)
 }
 
-function keyIdOf(key: KeyObject): ArrayBuffer {
-  return arrayOf(createHash('sha256').update(spkiOf(key)).digest().subarray(0, 20))
+function keyIdOf(spki: Buffer): ArrayBuffer {
+  return arrayOf(createHash('sha256').update(spki).digest().subarray(0, 20))
 }
 
 function spkiOf(key: KeyObject): Buffer {

@@ -1,4 +1,6 @@
 import { generateKeyPairSync, X509Certificate, type KeyObject } from 'node:crypto'
+import { AsnConvert } from '@peculiar/asn1-schema'
+import { Certificate } from '@peculiar/asn1-x509'
 import { expect, test } from 'vitest'
 import { createCertificate } from '../../src/rpc/certificate.ts'
 
@@ -45,4 +47,15 @@ test.each([
   const issuer = { name: issuerName, key: privateKey }
   const request = { ...period, subject: issuerName, publicKey, issuer, serialNumber: Buffer.from(bytes) }
   expect(new X509Certificate(createCertificate(request)).serialNumber).toBe(shown)
+})
+
+test.each([
+  ['ed25519', generateKeyPairSync('ed25519')],
+  ['ec', generateKeyPairSync('ec', { namedCurve: 'P-521' })],
+  ['rsa', generateKeyPairSync('rsa', { modulusLength: 2048 })],
+])('a certificate of type %s has the bytes that the library would write', (_, { publicKey, privateKey }) => {
+  const issuer = { name: issuerName, key: privateKey }
+  const pem = createCertificate({ ...period, subject: {}, publicKey, issuer })
+  const bytes = Buffer.from(pem.replaceAll(/-----.*-----/g, ''), 'base64')
+  expect(Buffer.from(AsnConvert.serialize(AsnConvert.parse(bytes, Certificate)))).toEqual(bytes)
 })
