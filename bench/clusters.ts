@@ -34,7 +34,8 @@ export class BenchCluster {
   constructor(product: Product, net: number, clients = 0) {
     this.product = product
     this.clientGroup = 60_000 + net
-    this.agents = Array.from({ length: 3 + clients }, (_, index) => {
+    const { servers = 3 } = product
+    this.agents = Array.from({ length: servers + clients }, (_, index) => {
       const host = `127.0.${net}.${index + 1}`
       const url = `http://${host}:${product.loadPort ?? product.port}`
       const admin = new ApiClient({ address: `http://${host}:${product.port}` })
@@ -46,7 +47,7 @@ export class BenchCluster {
         process: undefined,
       }
     })
-    this.servers = this.agents.slice(0, 3)
+    this.servers = this.agents.slice(0, servers)
   }
 
   async start(): Promise<void> {

@@ -20,6 +20,8 @@ export interface Product {
   readonly port: number
   /** That of a namespace listener, which then gets the measured requests. */
   readonly loadPort?: number
+  /** Three by default. */
+  readonly servers?: number
   /** Created at the start. */
   readonly namespaces?: readonly string[]
   args(place: LocalNames): string[]
@@ -157,6 +159,12 @@ export const isOurs = ({ name }: Product): boolean => name !== 'consul' && name 
 export function withServerSettings(product: Product, settings: readonly string[]): Product {
   const flags = settings.map((each) => `-hcl=${each}`)
   return { ...product, args: (place) => [...product.args(place), ...(place.number > 3 ? [] : flags)] }
+}
+
+/** For a cluster without client agents. */
+export function withServers(product: Product, servers: number): Product {
+  const expected = (flag: string): string => flag.replace(/(?<=^-bootstrap-expect=)3$/, String(servers))
+  return { ...product, servers, args: (place) => product.args(place).map(expected) }
 }
 
 export function withAndWithoutThreads(program: string, count: number): readonly Product[] {
