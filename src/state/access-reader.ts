@@ -3,13 +3,12 @@ import type { StateReader } from './reader.ts'
 import type { TableRef } from './schema/table.ts'
 import { foldCase } from './topics.ts'
 
+/** Records by the IDs that they link to, or by the case-folded name of their auth method. */
+export type AccessGroup = 'policies' | 'roles' | 'authMethod'
+
 /** The feature `acl` declares these tables. The core finds them by name, because it checks the permissions of every request. */
 export const accessTables: {
-  readonly [K in AccessKind]: TableRef<
-    AccessRecord<K>,
-    'name' | 'secret',
-    'policies' | 'roles' | 'authMethod'
-  >
+  readonly [K in AccessKind]: TableRef<AccessRecord<K>, 'name' | 'secret', AccessGroup>
 } = {
   policies: { name: 'policy' },
   roles: { name: 'role' },

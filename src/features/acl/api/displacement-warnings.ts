@@ -2,8 +2,10 @@
 import { displacementsAmong, displacementText } from '../../../access/displacement.ts'
 import type { NamedPolicy } from '../../../access/policy.ts'
 import { policiesOf } from '../../../access/token-policies.ts'
+import { compareText } from '../../../base/order.ts'
 import { runSteps, type Steps } from '../../../base/steps.ts'
 import type { Grants, PolicyRecord, TokenData } from '../../../state/access.ts'
+import { accessTables } from '../../../state/access-reader.ts'
 import { readGranted } from '../tokens/policy-compiler.ts'
 import type { AclContext } from './context.ts'
 
@@ -32,11 +34,11 @@ export function warningsForRole(
   context: AclContext,
   role: Grants & { readonly id: string },
 ): Promise<readonly string[]> {
-  return warningsFor(context, storedPolicies(context, role), ofTokens(context, role.id))
+  return warningsFor(context, storedPolicies(context, role), ofTokens(context, [role.id]))
 }
 
 export function warningsForPolicy(context: AclContext, policy: StoredPolicy): Promise<readonly string[]> {
-  return warningsFor(context, [policy], ofRolesAndTokens(context))
+  return warningsFor(context, [policy], ofRolesAndTokens(context, policy.id))
 }
 
 function storedPolicies({ registry }: AclContext, holder: Grants | TokenData): readonly StoredPolicy[] {
@@ -44,17 +46,25 @@ function storedPolicies({ registry }: AclContext, holder: Grants | TokenData): r
   return [...new Set(policiesOf({ roles: [], ...holder }, place).flatMap(({ record }) => record ?? []))]
 }
 
-function* ofTokens(context: AclContext, roleId?: string): Iterable<Combination> {
-  for (const token of context.registry.state.access.all('tokens').run().value) {
-    if (roleId === undefined || token.roles.includes(roleId))
-      yield { holder: `the token ${token.accessorId}`, policies: storedPolicies(context, token) }
-  }
+/** The tokens with one of these roles or with this policy, sorted by ID. */
+function* ofTokens(context: AclContext, roleIds: readonly string[], policyId = ''): Iterable<Combination> {
+  const rows = context.registry.state.table(accessTables.tokens).rows()
+  const linked = new Set([
+    ...rows.where('policies', policyId),
+    ...roleIds.flatMap((id) => rows.where('roles', id)),
+  ])
+  for (const token of [...linked].toSorted((a, b) => compareText(a.accessorId, b.accessorId)))
+    yield { holder: `the token ${token.accessorId}`, policies: storedPolicies(context, token) }
 }
 
-function* ofRolesAndTokens(context: AclContext): Iterable<Combination> {
-  for (const role of context.registry.state.access.all('roles').run().value)
-    yield { holder: `the role ${role.name}`, policies: storedPolicies(context, role) }
-  yield* ofTokens(context)
+function* ofRolesAndTokens(context: AclContext, policyId: string): Iterable<Combination> {
+  const roles = context.registry.state.table(accessTables.roles).rows().where('policies', policyId)
+  for (const role of roles) yield { holder: `the role ${role.name}`, policies: storedPolicies(context, role) }
+  yield* ofTokens(
+    context,
+    roles.map(({ id }) => id),
+    policyId,
+  )
 }
 
 async function warningsFor(

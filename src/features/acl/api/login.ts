@@ -5,6 +5,8 @@ import { tokenJson } from '../json/records.ts'
 import type { ApiReply } from '../../../ports/request.ts'
 import { badRequest, failure } from '../../../base/failure.ts'
 import type { AuthMethodRecord, BindingRuleData, TokenData } from '../../../state/access.ts'
+import { accessTables } from '../../../state/access-reader.ts'
+import { foldCase } from '../../../state/topics.ts'
 import type { AuthMethod, VerifiedIdentity } from '../login/auth-method.ts'
 import { authMethodOf } from '../login/auth-methods.ts'
 import { allowsNothing, bindingsFor, matchingRules, type Bindings } from '../login/binding.ts'
@@ -74,10 +76,13 @@ export function rulesFor(
   method: AuthMethod,
   identity: VerifiedIdentity,
 ): readonly BindingRuleData[] {
-  const all = context.registry.state.access.all('bindingRules').run().value
+  const own = context.registry.state
+    .table(accessTables.bindingRules)
+    .rows()
+    .where('authMethod', foldCase(name))
   return matchingRules(
     identity,
-    all.filter(({ authMethod }) => authMethod === name),
+    own.filter(({ authMethod }) => authMethod === name),
     method,
     context,
   )

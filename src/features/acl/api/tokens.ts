@@ -10,6 +10,9 @@ import type { Authorizer } from '../../../ports/access.ts'
 import type { ApiReply } from '../../../ports/request.ts'
 import { anonymousAccessorId, badRequest, failure } from '../../../base/failure.ts'
 import type { TokenData, TokenRecord } from '../../../state/access.ts'
+import { accessTables, type AccessGroup } from '../../../state/access-reader.ts'
+import type { Query } from '../../../state/reader.ts'
+import type { TableQueries } from '../../../state/schema/table-queries.ts'
 import {
   askPrimary,
   cannotDelete,
@@ -58,41 +61,52 @@ const visibleTokens: Visibility<readonly TokenRecord[]> = {
 export async function listTokens(context: AclContext, call: Call): Promise<ApiReply> {
   const { registry } = context
   const { access } = registry.state
-  const all = access.all('tokens')
-  const local = all.run().value.find(({ isLocal }) => isLocal)
-  if (!knowsToken(context, local)) return askPrimary(context, call)
-  const isWanted = filterOf(call.query)
+  const localToken = (): TokenRecord | undefined =>
+    access
+      .all('tokens')
+      .run()
+      .value.find(({ isLocal }) => isLocal)
+  if (!isPrimary(context) && !knowsToken(context, localToken())) return askPrimary(context, call)
+  const wanted = tokensWanted(registry.state.table(accessTables.tokens), call.query)
   const validNow = (tokens: readonly TokenRecord[]): TokenRecord[] => {
     const nowMs = registry.nowMs()
     return tokens.filter((token) => !isExpired(token, nowMs))
   }
   // Expired tokens stay in the state until the leader removes them.
-  const expired = all.run().value.length - validNow(all.run().value).length
+  const { value: present } = wanted.run()
+  const expired = present.length - validNow(present).length
   return read(context, call, {
-    query: withNames(all, access),
+    query: withNames(wanted, access),
     form: `${call.query.toString()} ${expired}`,
     visible: visibleTokens,
     encode: (tokens) =>
-      encodeRows(validNow(tokens).filter(isWanted), (token) =>
-        JSON.stringify(tokenJson(token, nameOf(access))),
-      ),
+      encodeRows(validNow(tokens), (token) => JSON.stringify(tokenJson(token, nameOf(access)))),
   })
 }
 
-const filters: Readonly<Record<string, (token: TokenRecord, wanted: string) => boolean>> = {
-  policy: ({ policies }, wanted) => policies.includes(wanted.toLowerCase()),
-  role: ({ roles }, wanted) => roles.includes(wanted.toLowerCase()),
-  authmethod: ({ authMethod }, wanted) => authMethod.toLowerCase() === wanted.toLowerCase(),
-  servicename: ({ serviceIdentities }, wanted) =>
-    serviceIdentities.some(({ serviceName }) => serviceName === wanted.toLowerCase()),
+type Tokens = TableQueries<TokenRecord, never, AccessGroup>
+
+/** By query parameter. `wanted` is in lower case. */
+const filters: Readonly<Record<string, (tokens: Tokens, wanted: string) => Query<readonly TokenRecord[]>>> = {
+  policy: (tokens, wanted) => tokens.where('policies', wanted),
+  role: (tokens, wanted) => tokens.where('roles', wanted),
+  authmethod: (tokens, wanted) => tokens.where('authMethod', wanted),
+  servicename: (tokens, wanted) =>
+    tokens.select(`of service ${wanted}`, (rows) =>
+      rows
+        .all()
+        .filter(({ serviceIdentities }) =>
+          serviceIdentities.some(({ serviceName }) => serviceName === wanted),
+        ),
+    ),
 }
 
-function filterOf(query: QueryString): (token: TokenRecord) => boolean {
-  const [first, ...others] = Object.entries(filters).flatMap(([name, fits]) => {
+function tokensWanted(tokens: Tokens, query: QueryString): Query<readonly TokenRecord[]> {
+  const [first, ...others] = Object.entries(filters).flatMap(([name, select]) => {
     const wanted = query.first(name)
-    return wanted ? [(token: TokenRecord): boolean => fits(token, wanted)] : []
+    return wanted ? [select(tokens, wanted.toLowerCase())] : []
   })
-  if (others.length === 0) return first ?? (() => true)
+  if (others.length === 0) return first ?? tokens.all()
   throw refusal('can only filter by one of policy, role, serviceName, or methodName at a time')
 }
 
