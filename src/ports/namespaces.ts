@@ -16,7 +16,7 @@ export interface Namespaces {
 }
 
 export interface NamespaceUsage {
-  readonly state: Pick<StateReader, 'sizes' | 'sessions'>
+  readonly state: Pick<StateReader, 'sizes' | 'copySessions'>
   readonly usedBytes: number
   /** `Infinity` if there is none. */
   readonly limitBytes: number

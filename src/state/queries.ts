@@ -151,6 +151,12 @@ export class StateQueries {
     return this.#inCatalog(topics.servicesTopic, (catalog) => catalog.services())
   }
 
+  tagsOrNodesChanged(): Query<undefined> {
+    const both = [topics.servicesTopic, topics.nodesTopic]
+    const index = (): number => Math.max(...both.map((topic) => this.tables.scopes.indexOf(topic)))
+    return { key: 'tags-or-nodes', topics: both, run: () => ({ index: index(), value: undefined }) }
+  }
+
   instances(service: string): Query<readonly ServiceInstance[]> {
     const all = this.#inCatalog(topics.instancesTopic(service), (catalog) => catalog.instances(service))
     return inSteps(all, () => this.tables.catalog.prepareService(service, 'instances'))
@@ -232,11 +238,16 @@ export class StateQueries {
   }
 
   coordinates(): Query<readonly NodeCoordinate[]> {
-    return this.#inCatalog(topics.coordinatesTopic, (catalog) => catalog.coordinates())
+    return this.#inCatalog(topics.coordinatesTopic, (catalog) => catalog.hosts().flatMap(coordinatesOf))
+  }
+
+  nodeCoordinates(node: string): Query<readonly NodeCoordinate[]> {
+    const key = `coordinates of ${topics.foldCase(node)}`
+    return this.#beside(topics.coordinatesTopic, key, (catalog) => coordinatesOf(catalog.host(node)))
   }
 
   coordinateOf(node: string): Coordinate | undefined {
-    return this.tables.catalog.coordinateOf(node)
+    return this.tables.catalog.host(node)?.coordinate
   }
 
   autopilot(): Query<AutopilotRecord | undefined> {
@@ -355,4 +366,8 @@ export class StateQueries {
   #inCatalog<T>(topic: Topic, read: (catalog: Catalog) => T): Query<T> {
     return scopedQuery(this.#current, topic, ({ catalog }) => read(catalog))
   }
+}
+
+function coordinatesOf(host: Host | undefined): readonly NodeCoordinate[] {
+  return host?.coordinate ? [{ node: host.record.name, coordinate: host.coordinate }] : []
 }

@@ -126,7 +126,10 @@ export interface FollowedServices extends Followed<ServiceChange> {
 }
 
 /** The lists from which programs learn the names of services. Those of `StateReader` show the catalog alone. */
-export interface CatalogLists extends Pick<StateReader, 'services' | 'nodesWithServices'> {
+export interface CatalogLists extends Pick<
+  StateReader,
+  'services' | 'nodesWithServices' | 'tagsOrNodesChanged'
+> {
   serviceChecks(service: string): Query<readonly ListedCheck[]>
   checksInState(status: CheckStatus | 'any'): Query<readonly ListedCheck[]>
 }
@@ -245,6 +248,8 @@ export interface StateReader {
   node(name: string): Query<NodeWithServices | undefined>
   /** All nodes, sorted by name. */
   nodesWithServices(): Query<readonly NodeWithServices[]>
+  /** The index of `services` and `nodes` together, without the cost of building either list. */
+  tagsOrNodesChanged(): Query<undefined>
   /** Has the index of `nodesWithServices`. */
   catalogCounts(): Query<CatalogCounts>
   /** Like `nodesWithServices`, with all checks. */
@@ -258,6 +263,8 @@ export interface StateReader {
   checksInState(status: CheckStatus | 'any'): Query<readonly CheckRecord[]>
   /** Sorted by node. */
   coordinates(): Query<readonly NodeCoordinate[]>
+  /** The row of one node, if it has one, with the index of all coordinates. */
+  nodeCoordinates(node: string): Query<readonly NodeCoordinate[]>
   /** Coordinate of a node, whose name ignores case. Used to sort answers that do not wait for coordinates. */
   coordinateOf(node: string): Coordinate | undefined
   /** Undefined until the cluster's first leader has written it. */

@@ -48,6 +48,11 @@ export class SharedLists implements DiscoveredLists {
     return this.#merging(this.#local.services(), mergeTags)
   }
 
+  tagsOrNodesChanged(): Query<undefined> {
+    const rules = { sources: () => this.#shared.listed(), valueOf: () => undefined }
+    return new ListWithShares(this.#local.tagsOrNodesChanged(), this.#shared, rules)
+  }
+
   nodesWithServices(): Query<Places> {
     return this.#merging(this.#local.nodesWithServices(), mergePlaces)
   }

@@ -1,6 +1,6 @@
 /** Parameters that filter rows: `?tag`, `?passing`, `?node-meta`. */
 import { failure } from '../../base/failure.ts'
-import type { CatalogLists, NodeWithServices, Query, StateReader } from '../../state/reader.ts'
+import type { Answer, CatalogLists, NodeWithServices, Query, StateReader } from '../../state/reader.ts'
 import type { CheckStatus, ListedCheck, NodeRecord, ServiceInstance } from '../../state/records.ts'
 import { checksOf } from '../../state/shared-lists.ts'
 import { parseFlag } from '../../base/syntax/parse-flag.ts'
@@ -137,10 +137,17 @@ function inOwnTurn<T>(query: Query<T>, state: StateReader): Query<T> {
 }
 
 /** All nodes with their services, for answers that only show names and tags of services. */
-export function taggedNodes(state: StateReader, lists: CatalogLists): Query<readonly NodeWithServices[]> {
+export function taggedNodes(lists: CatalogLists): Query<readonly NodeWithServices[]> {
   const nodes = lists.nodesWithServices()
-  const query = joined('by node', [lists.services(), state.nodes()], () => nodes.run().value)
-  return overriding(query, { prepare: () => nodes.prepare?.() })
+  const changes = lists.tagsOrNodesChanged()
+  return {
+    key: changes.key,
+    get topics() {
+      return changes.topics
+    },
+    prepare: () => nodes.prepare?.(),
+    run: () => lazyAnswer(changes.run().index, () => nodes.run().value),
+  }
 }
 
 /** Combines two queries into one. The index of its answer is the newer of theirs. */
@@ -162,16 +169,22 @@ export function joined<A, B, T>(
     run() {
       const one = a.run()
       const other = b.run()
-      let both: { readonly value: T } | undefined
-      return {
-        index: Math.max(one.index, other.index),
-        // Computed on demand, because most callers only need the index, and only once, because `join` may read the state,
-        // which changes while the part that a caller may see is selected.
-        get value() {
-          both ??= { value: join([one.value, other.value]) }
-          return both.value
-        },
-      }
+      return lazyAnswer(Math.max(one.index, other.index), () => join([one.value, other.value]))
+    },
+  }
+}
+
+/**
+ * Computes the value on demand, because most callers only need the index, and only once, because `read` may read the state,
+ * which changes while the part that a caller may see is selected.
+ */
+function lazyAnswer<T>(index: number, read: () => T): Answer<T> {
+  let known: { readonly value: T } | undefined
+  return {
+    index,
+    get value() {
+      known ??= { value: read() }
+      return known.value
     },
   }
 }

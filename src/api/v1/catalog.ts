@@ -91,7 +91,7 @@ export function listServices(context: RegistryContext, call: Call): Promise<ApiR
       isWanted,
     )
   return read(context, call, {
-    query: isFiltered ? lists.nodesWithServices() : taggedNodes(state, lists),
+    query: isFiltered ? lists.nodesWithServices() : taggedNodes(lists),
     form: form + filter.form,
     visible: visibleOnNodes(),
     cacheable: !isFiltered,

@@ -55,15 +55,12 @@ export function listNodes(context: RegistryContext, call: Call): Promise<ApiRepl
 }
 
 export function readNode(context: RegistryContext, call: Call): Promise<ApiReply> {
-  const name = call.query.first('segment') ? '' : call.rest.toLowerCase()
+  const name = call.query.first('segment') ? '' : call.rest
   return read(context, call, {
-    query: context.registry.state.coordinates(),
-    form: `of ${name} `,
+    query: context.registry.state.nodeCoordinates(name),
+    form: '',
     visible: visibleCoordinates,
-    encode: (all) => {
-      const found = all.filter(({ node }) => node.toLowerCase() === name)
-      return found.length > 0 ? encodeJson(found.map(nodeCoordinateJson)) : undefined
-    },
+    encode: (found) => (found.length > 0 ? encodeJson(found.map(nodeCoordinateJson)) : undefined),
   })
 }
 

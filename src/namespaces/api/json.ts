@@ -59,7 +59,7 @@ function usageJson({ state, usedBytes, limitBytes }: NamespaceUsage, name: strin
     Keys: keys,
     Services: services,
     Instances: instances,
-    Sessions: state.sessions().run().value.length,
+    Sessions: state.copySessions().sessions.size,
     Nodes: nodes,
   }
 }

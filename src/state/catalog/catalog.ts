@@ -1,4 +1,3 @@
-import type { Coordinate } from '../../base/coordinate.ts'
 import { compareKeys } from '../../base/order.ts'
 import { reservedFor } from '../../base/rules/check-ids.ts'
 import type { Changes, InstanceMark } from '../changes.ts'
@@ -8,6 +7,7 @@ import type {
   RegisterCommand,
   SetCoordinatesCommand,
 } from '../commands/command.ts'
+import { AilingHosts } from './ailing-hosts.ts'
 import { Departures } from './departures.ts'
 import { Host, type Instance, type HostCopy, type ShowInstance } from './host.ts'
 import type { MeshIndex } from './mesh-index.ts'
@@ -23,7 +23,6 @@ import type {
   NodeData,
   NodeRecord,
   ServiceData,
-  NodeCoordinate,
   ServiceInstance,
   ServiceRecord,
   Stamped,
@@ -62,6 +61,7 @@ export class Catalog {
   /** By case-folded name, like the groups. */
   readonly #hosts = new OrderedMap<Host>()
   readonly #hostsById = new Map<string, Host>()
+  readonly #ailing = new AilingHosts()
   readonly #groups = new OrderedMap<ServiceGroup>()
   readonly #overlays = new Overlays()
   readonly #scopes: Scopes
@@ -203,14 +203,9 @@ export class Catalog {
     this.#moveInstance(instance.service)
   }
 
-  coordinates(): readonly NodeCoordinate[] {
-    return this.#hosts
-      .valuesArray()
-      .flatMap(({ record, coordinate }) => (coordinate ? [{ node: record.name, coordinate }] : []))
-  }
-
-  coordinateOf(node: string): Coordinate | undefined {
-    return this.#hosts.get(foldCase(node))?.coordinate
+  /** Sorted by case-folded name. */
+  hosts(): readonly Host[] {
+    return this.#hosts.valuesArray()
   }
 
   host(name: string): Host | undefined {
@@ -298,17 +293,18 @@ export class Catalog {
   }
 
   checksInState(status: CheckStatus | 'any'): readonly CheckRecord[] {
+    const hosts = status === 'any' || status === 'passing' ? this.#hosts.valuesArray() : this.#ailing.all()
     const found: CheckRecord[] = []
-    for (const host of this.#hosts.valuesArray()) {
+    for (const host of hosts)
       for (const check of host.shownChecks())
         if (status === 'any' || check.status === status) found.push(check)
-    }
     return found
   }
 
   #newHost(record: NodeRecord): Host {
     const host = new Host(record, this.usage, this.#show)
     host.setOverlays(this.#overlays.on(record.name), '')
+    this.#ailing.changed(host)
     return host
   }
 
@@ -377,6 +373,7 @@ export class Catalog {
     this.#sessions.endDependents(name, this.#index)
     this.#hosts.delete(foldCase(name))
     this.#hostsById.delete(id)
+    this.#ailing.removed(host)
     this.usage.bytes -= nodeBytes(host.record)
     this.#removed(host.record)
     this.changedNodes.push(name)
@@ -432,8 +429,8 @@ export class Catalog {
   }
 
   #moveCheck(host: Host, check: CheckRecord): void {
-    this.#move(topics.checksTopic('any'), topics.checksTopic(check.status))
-    this.#move(host.checksTopic)
+    this.#ailing.changed(host)
+    this.#move(topics.checksTopic('any'), topics.checksTopic(check.status), host.checksTopic)
     const maintained = reservedFor(check.id)
     if (maintained) this.mesh.destinationChanged({ node: check.node, id: maintained })
     if (check.serviceId !== '') {
