@@ -13,6 +13,8 @@ export interface AliasParts extends Omit<FollowParts, 'handler'> {
   readonly local: {
     services(): { has(id: string): boolean }
     checks(): ReadonlyMap<string, CheckData>
+    /** The checks of the service and of the node. */
+    affecting(serviceId: string): readonly CheckData[]
     readonly tokens: Pick<RegistrationTokens, 'forReading' | 'noteUnknown'>
   }
   /** Name of this agent's node. */
@@ -45,9 +47,9 @@ export class Aliases {
     const look = (): void => {
       // Also ignores aliases of the node itself. They would wait for each other to pass, and they affect the node
       // anyway.
-      const others = [...local.checks().values()].filter(
-        ({ id, type, serviceId }) => id !== checkId && (type !== 'alias' || serviceId !== ''),
-      )
+      const others = local
+        .affecting(alias.service)
+        .filter(({ id, type, serviceId }) => id !== checkId && (type !== 'alias' || serviceId !== ''))
       report(aliasResult(alias, others, alias.service === '' || local.services().has(alias.service)))
     }
     this.#looks.add(look)

@@ -13,6 +13,7 @@ import type { LocalAgentParts } from '../settings.ts'
 import { Aliases } from './alias.ts'
 import { cutOutput, expiredOutput } from './check-output.ts'
 import { mayRun, outputLimit, probeFor } from './check-terms.ts'
+import { ChecksByService } from './checks-by-service.ts'
 import { type HeldCheck, hasSameAction } from './held-check.ts'
 import { LiveCheck } from './live-check.ts'
 import { aliasesOf, masked, needsConfirmation, type LocalAlias } from './masks.ts'
@@ -44,6 +45,7 @@ export class CheckTable {
   readonly #results = new Map<string, CheckData>()
   readonly #shown = new Map<string, CheckData>()
   readonly #shared = new SharedIds()
+  readonly #byService = new ChecksByService()
   readonly #localAliases = new Map<string, LocalAlias>()
   /** The service ID of each check that is masked until it has a result. */
   readonly #masked = new Map<string, string>()
@@ -59,7 +61,12 @@ export class CheckTable {
     this.#parts = parts
     this.settings = settings
     this.#states = new SavedStates(journal, parts)
-    const local = { services: () => services.shown, checks: () => this.#results, tokens }
+    const local = {
+      services: () => services.shown,
+      checks: () => this.#results,
+      affecting: (id: string) => this.affecting(id),
+      tokens,
+    }
     this.#aliases = new Aliases({ ...parts, local })
     services.watch(() => this.#aliases.changed())
   }
@@ -92,7 +99,12 @@ export class CheckTable {
   }
 
   idsOf(serviceId: string): string[] {
-    return [...this.#results.values()].filter((check) => check.serviceId === serviceId).map(({ id }) => id)
+    return this.#byService.idsOf(serviceId)
+  }
+
+  /** The checks of the service and of the node, without masks. */
+  affecting(serviceId: string): CheckData[] {
+    return this.#byService.idsOf('', serviceId).map((id) => this.#results.get(id) as CheckData)
   }
 
   /** The checks that were registered with this ID. */
@@ -167,6 +179,7 @@ export class CheckTable {
     const check = this.#results.get(id)
     if (!check) return
     this.#shared.remove(check)
+    this.#byService.delete(check)
     this.#live.get(id)?.stop()
     for (const each of [this.#live, this.#results, this.#shown, this.#localAliases]) each.delete(id)
     if (this.#masked.delete(id) || this.#maskedAliases.has(id)) this.#maskAliases()
@@ -232,6 +245,7 @@ export class CheckTable {
     if (before) this.#shared.remove(before)
     if (!kept) this.#live.get(id)?.stop()
     this.#shared.add(data)
+    this.#byService.set(data, before)
     this.#live.set(id, live)
     this.#results.set(id, data)
     if (held.action?.kind === 'alias' && this.#aliases.isLocal(held.action))

@@ -169,7 +169,7 @@ export class AntiEntropy implements CatalogSync {
     const { checks, table } = this.#parts.registrations
     const evidence = {
       service: table.shown.get(removal.id),
-      checks: checks.results.values(),
+      checks: checks.affecting(removal.id),
       hasResult: (id: string) => checks.hasResult(id),
       published: this.published(),
       isUnanswered: this.isUnanswered(),

@@ -12,7 +12,7 @@ import type { NodeContents } from './compare.ts'
 /** As of the moment before the removal. */
 interface Evidence {
   readonly service: ServiceData | undefined
-  /** All checks of the agent, with their real results, even where these are published as unconfirmed. */
+  /** At least the checks of the service and its node, with their real results, even where these are published as unconfirmed. */
   readonly checks: Iterable<CheckData>
   /** Whether this process has determined the status of the check. */
   readonly hasResult: (checkId: string) => boolean
