@@ -5,14 +5,15 @@
 import { readFileSync } from 'node:fs'
 import { join, sep } from 'node:path'
 import protobuf from 'protobufjs'
-import { rolldown, type Plugin } from 'rolldown'
+import { rolldown, type CodeSplittingGroup, type Plugin } from 'rolldown'
+import { startChunks } from './start-chunks.ts'
 import { bundleUi, type UiBundle } from './ui.ts'
 
 const root = join(import.meta.dirname, '../..')
 const withSlashes = (path: string): string => path.replaceAll(sep, '/')
 
 /** Keeps names for stack traces. */
-const minify = { compress: true, mangle: { toplevel: false, keepNames: true }, codegen: true }
+export const minify = { compress: true, mangle: { toplevel: false, keepNames: true }, codegen: true }
 
 /** Modules that read files of the project or need others that packages leave out, and their replacements. */
 const replacements: Readonly<Record<string, (code: string) => string>> = {
@@ -100,12 +101,24 @@ const inLatin = (code: string): string =>
  * Imports only the used parts of Node.js modules. Importing a whole module evaluates every export, and some of
  * `node:http` load `fetch` and `WebSocket`: megabytes that no agent needs.
  */
-const withoutUnused = (code: string): string =>
+export const withoutUnused = (code: string): string =>
   code.replaceAll(
     /\bimport(?:\*as ([\w$]+)|(\{[^{}]+\})) ?from"((?:node:)?[\w/]+)"/g,
     (_, whole: string | undefined, names: string | undefined, module: string) =>
       `const ${whole ?? names?.replaceAll(' as ', ':')}=process.getBuiltinModule("${module}")`,
   )
+
+const main = join(root, 'src/cli/main.ts')
+
+/** These would be fifty small modules, and each module delays the start of a command. */
+const groups: CodeSplittingGroup[] = [
+  {
+    name: (id, context) => (context.getModuleInfo(id)?.importers.includes(main) ? startChunks.main : null),
+    debugName: startChunks.main,
+    priority: 1,
+  },
+  { name: startChunks.api, test: (id) => id === join(root, 'src/cli/command.ts') },
+]
 
 export interface Bundle {
   /** The modules, by file name. */
@@ -117,11 +130,16 @@ export interface Bundle {
 export async function bundle(): Promise<Bundle> {
   const ui = await bundleUi()
   const build = await rolldown({
-    input: { proconsul: join(root, 'src/cli/main.ts'), index: join(root, 'src/index.ts') },
+    input: { proconsul: main, index: join(root, 'src/index.ts') },
     platform: 'node',
     plugins: [replace(await threadScript(), ui)],
   })
-  const { output } = await build.generate({ format: 'esm', chunkFileNames: '[name].js', minify })
+  const { output } = await build.generate({
+    format: 'esm',
+    chunkFileNames: '[name].js',
+    codeSplitting: { groups },
+    minify,
+  })
   const chunks = output.filter((each) => each.type === 'chunk')
   const ofLibrary = /^.*\/node_modules\/(?:@[^/]+\/)?[^/]+/
   const ids = [...chunks.flatMap(({ moduleIds }) => moduleIds), ...ui.moduleIds]

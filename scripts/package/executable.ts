@@ -4,6 +4,7 @@ import { copyFileSync, globSync, mkdirSync, readdirSync, readFileSync, rmSync, w
 import { basename, join } from 'node:path'
 import { rolldown } from 'rolldown'
 import { defaultHeapOption } from '../../src/base/application-variables.ts'
+import { minify, withoutUnused } from './bundle.ts'
 import { renameOptionsVariable } from './options-variable.ts'
 import { isForWindows } from './platforms.ts'
 import type { Runtime } from './runtime.ts'
@@ -80,5 +81,6 @@ function prepareForLinux(executable: string, isOurs: boolean): void {
 
 async function writeEntryPoint(file: string): Promise<void> {
   const build = await rolldown({ input: join(import.meta.dirname, 'executable-main.ts'), platform: 'node' })
-  await build.write({ file })
+  const { output } = await build.generate({ minify })
+  writeFileSync(file, withoutUnused(output[0].code))
 }
