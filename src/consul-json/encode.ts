@@ -124,22 +124,30 @@ async function* piecesOf<Row>(
 
 /**
  * Joins the pieces unless they are too long. A long text does not keep its beginning for the readers, because each stalled
- * client would hold a copy of it. `first` may continue a text of `begunLength`.
+ * client would hold a copy of it. `begun` continues a text of `begunLength`.
  */
 async function collect<Row>(
   pages: Pages<Row>,
   rowText: RowText<Row>,
-  first = piecesOf(pages, rowText, ''),
+  begun?: AsyncGenerator<Buffer>,
   begunLength = pieceLength,
 ): Promise<Encoded> {
   const pieces: Buffer[] = []
   let bytes = 0
+  let rows = 0
   let looksLong: boolean | undefined
+  const counting: RowText<Row> = (row) => {
+    rows += 1
+    return rowText(row)
+  }
   try {
     if (begunLength >= smallLengthMax) await growList(pieces, begunLength)
-    for await (const piece of first) {
+    for await (const piece of begun ?? piecesOf(pages, counting, '')) {
       bytes += piece.length
-      if (bytes >= estimatedBytesMin) looksLong ??= await runSteps(looksTooLong(pages, rowText))
+      // The sample visits all pages again, which would slow a list that fits by a third.
+      const mayBeLong =
+        bytes >= estimatedBytesMin && (bytes / rows) * (pages.rowsMax ?? Infinity) > wholeBytesMax()
+      if (mayBeLong) looksLong ??= await runSteps(looksTooLong(pages, rowText))
       if (looksLong || bytes > wholeBytesMax()) return longText(pages, rowText)
       pieces.push(piece)
       if (piece.length >= pieceLength) await growList(pieces, piece.length)
@@ -160,18 +168,15 @@ function longText<Row>(pages: Pages<Row>, rowText: RowText<Row>): LongText {
  */
 function* looksTooLong<Row>(pages: Pages<Row>, rowText: RowText<Row>): Steps<boolean> {
   const lengths: number[] = []
-  const exceeds = (rows: number): boolean =>
-    rows * (lengths.sort((a, b) => a - b)[lengths.length >> 1] ?? 0) > wholeBytesMax()
   let count = 0
   for (const rows of pages) {
     for (let at = lengths.length * sampleDistance - count; at < rows.length; at += sampleDistance)
       yield lengths.push(withComma(rowText(rows[at] as Row)).length)
     count += rows.length
-    // Visiting all pages would slow a list that fits by a third.
-    if (!isShort(count) && !exceeds(pages.rowsMax ?? Infinity)) return false
     yield
   }
-  return !isShort(count) && exceeds(count)
+  const median = lengths.toSorted((a, b) => a - b)[lengths.length >> 1] ?? 0
+  return !isShort(count) && count * median > wholeBytesMax()
 }
 
 async function joined(pieces: readonly Buffer[]): Promise<Buffer> {

@@ -156,8 +156,8 @@ test('only the beginning and a sample of a long list are encoded twice', async (
   expect(rows).toBeLessThan(22_000)
 })
 
-test('the estimate for a list that fits visits only its beginning', async () => {
-  expect(await encodeCounting(() => 100)).toMatchObject({ isWhole: true, pages: 22 })
+test('a list that clearly fits is visited once', async () => {
+  expect(await encodeCounting(() => 100)).toMatchObject({ isWhole: true, pages: 20, rows: 20_000 })
 })
 
 test.each([
