@@ -12,6 +12,9 @@ interface Phase {
   readonly most: number
 }
 
+/** A run of this length is not repeated: it warms itself up, and would take most of the benchmark's time. */
+const longMs = 3_000
+
 const random = seededRandom(1)
 /** The groups whose `once` steps have run. */
 const prepared = new Map<Target, Set<readonly Step[]>>()
@@ -33,11 +36,13 @@ export async function measure(row: Row, all: readonly Target[], effort: number):
   const targets = all.filter(({ place }) => place.product !== 'consul' || !row.timed.markers.includes('ours'))
   const samples = new Map(targets.map((target): [Target, number[]] => [target, []]))
   const failed = new Set<Target>()
+  const isLong = (target: Target): boolean => (samples.get(target)?.[0] ?? 0) >= longMs
 
   async function rounds({ ms, least, most }: Phase): Promise<void> {
     const untilMs = performance.now() + effort * ms
     for (let round = 0; round < least || (round < effort * most && performance.now() < untilMs); round++) {
-      for (const target of shuffle([...new Set(targets).difference(failed)], random)) {
+      const due = targets.filter((target) => !failed.has(target) && !isLong(target))
+      for (const target of shuffle(due, random)) {
         try {
           samples.get(target)?.push(await runOnce(target, row))
         } catch (error) {
@@ -57,7 +62,7 @@ export async function measure(row: Row, all: readonly Target[], effort: number):
   }
 
   await rounds({ ms: 150, least: 1, most: 50 })
-  for (const times of samples.values()) times.length = 0
+  for (const target of targets) if (!isLong(target)) samples.set(target, [])
   const timed = { ms: 200, least: effort === 0 ? 1 : 3, most: 31 }
   await rounds(timed)
   // Among hundreds of rows, some would be marked by chance.
