@@ -356,6 +356,7 @@ describe('requests of the commands', () => {
       Policies: [...role.Policies, { Name: 'more' }],
       ServiceIdentities: [{ ServiceName: 'web' }],
     })
+    expect(sent()).not.toHaveProperty('Roles')
   })
 
   test('one setting of an auth method changes alone', async () => {

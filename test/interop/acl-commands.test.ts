@@ -91,3 +91,12 @@ test.each(lines.map((line) => ({ line, name: line.join(' ') })))('$name', async 
   expect(compared(ours)).toEqual(compared(theirs))
   expect(ours.stderr === '').toBe(theirs.stderr === '')
 })
+
+test('acl role update changes the role that its ID names', async () => {
+  const environment = { CONSUL_HTTP_ADDR: `${agent.host}:8500`, CONSUL_HTTP_TOKEN: management }
+  const role = (...args: string[]) => run(['acl', 'role', ...args, '-format=json'], environment)
+  const { ID } = JSON.parse((await role('create', '-name=old', '-service-identity=web')).stdout)
+  const { stdout, stderr } = await role('update', `-id=${ID}`, '-name=new')
+  expect(stderr).toBe('')
+  expect(JSON.parse(stdout)).toMatchObject({ ID, Name: 'new', ServiceIdentities: [{ ServiceName: 'web' }] })
+})

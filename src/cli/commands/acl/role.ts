@@ -89,6 +89,8 @@ export const roleUpdate = recordCommand({
       Name: flags.name ?? kept.Name,
       Description: flags.description ?? kept.Description,
       ...joinedGrants(kept, grants),
+      // Only tokens have roles, and the server refuses even an empty list.
+      Roles: undefined,
       TemplatedPolicies: changedTemplates(kept.TemplatedPolicies, flags),
     }
     return putAndWarn<Role>({ api, cli }, `${path}/${id}`, body)
