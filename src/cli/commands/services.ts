@@ -1,13 +1,6 @@
-import { readFileSync } from 'node:fs'
-import { Choices } from '../../config/choices.ts'
-import { readConfigFiles } from '../../config/config-files.ts'
-import { serviceBodies } from '../../config/definitions.ts'
-import { schema } from '../../features/features.ts'
-import { isObject, spellingOf, type Block } from '../../config/values.ts'
+import { spellingOf, type Block } from '../../config/values.ts'
 import { parseAddress } from '../../base/net/address.ts'
 import { exactText } from '../../base/syntax/exact-json.ts'
-import { parseMerging } from '../../base/syntax/members.ts'
-import { decodeText } from '../../base/text.ts'
 import type { AgentApi } from '../agent-api.ts'
 import { agentCommand } from '../command.ts'
 import { CliError } from '../cli-error.ts'
@@ -76,9 +69,7 @@ export const servicesRegister = agentCommand({
       TaggedAddresses:
         flags['tagged-address'] && Object.fromEntries(flags['tagged-address'].map(taggedAddress)),
     }
-    const services = flags.name
-      ? [{ service: typed, from: '', api }]
-      : args.flatMap((file) => readServices(file, cli).map((service) => placed(service, `${file}: `, api)))
+    const services = flags.name ? [{ service: typed, from: '', api }] : await servicesIn(args, api, cli)
     for (const { service, from } of services) {
       const address = fieldOf(service, 'address')
       if (typeof address === 'string' && parseAddress(address, 0)?.port)
@@ -113,9 +104,7 @@ export const servicesDeregister = agentCommand({
       throw new CliError('Service deregistration requires at least one argument or -id.')
     if (flags.id && args.length > 0)
       throw new CliError('Service deregistration requires arguments or -id, not both.')
-    const services = flags.id
-      ? [{ service: { id: flags.id }, api }]
-      : args.flatMap((file) => readServices(file, cli).map((service) => placed(service, `${file}: `, api)))
+    const services = flags.id ? [{ service: { id: flags.id }, api }] : await servicesIn(args, api, cli)
     for (const { service, api: target } of services) {
       const id = fieldOf(service, 'id') || fieldOf(service, 'name') || fieldOf(service, 'service')
       await target.send('PUT', `/v1/agent/service/deregister/${encodeURIComponent(String(id))}`)
@@ -129,6 +118,15 @@ interface PlacedService {
   /** Begins error messages. */
   readonly from: string
   readonly api: AgentApi
+}
+
+async function servicesIn(
+  files: readonly string[],
+  api: AgentApi,
+  cli: CliEnvironment,
+): Promise<PlacedService[]> {
+  const { readServices } = await import('./service-files.ts')
+  return files.flatMap((file) => readServices(file, cli).map((service) => placed(service, `${file}: `, api)))
 }
 
 /** Moves the `namespace` of a definition to its requests, because a deregistration has no body. */
@@ -168,33 +166,4 @@ function taggedAddress(pair: string): [string, { readonly Address: string; reado
   const address = parseAddress(text, 0)
   if (!address?.port) throw new CliError(`Invalid Tagged Address: address ${text}: missing port in address`)
   return [name, { Address: address.host, Port: address.port }]
-}
-
-/**
- * Reads the same files as the agent: `{"service": {…}}` or `{"services": […]}`, in JSON or HCL. Also accepts the body
- * of a registration request.
- */
-function readServices(file: string, cli: Pick<CliEnvironment, 'printError'>): Block[] {
-  const body = requestBodyIn(file)
-  if (body) return [body]
-  const choices = new Choices(schema)
-  readConfigFiles([file], choices)
-  if (choices.problems.length > 0) throw new CliError(`Error: ${choices.problems.join('\n')}`)
-  for (const warning of choices.warnings) cli.printError(`Warning: ${warning}`)
-  const found = serviceBodies(choices)
-  if (found.length === 0)
-    throw new CliError(`${file} defines no service; expected {"service": {"name": "web"}}`)
-  return found
-}
-
-/** Undefined if the file is a configuration, where no setting is called `name`, and `service` is an object. */
-function requestBodyIn(file: string): Block | undefined {
-  try {
-    const json = parseMerging(decodeText(readFileSync(file)))
-    const isBody =
-      isObject(json) && ['name', 'service'].some((name) => typeof fieldOf(json, name) === 'string')
-    return isBody ? json : undefined
-  } catch {
-    return undefined // Reading it as a configuration file then reports the error.
-  }
 }
