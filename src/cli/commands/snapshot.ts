@@ -14,7 +14,7 @@ import { encryptionFlags, readKeyFile } from '../backup/encryption.ts'
 import { decrypted } from '../backup/open-backup.ts'
 import { marksLostBy } from '../backup/production-marks.ts'
 import { agentCommand } from '../command.ts'
-import { surveyOf, type Surveyed } from '../migrate/restored.ts'
+import type { Surveyed } from '../migrate/restored.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliEnvironment } from '../environment.ts'
 import { system } from '../../base/system/system.ts'
@@ -114,6 +114,8 @@ export const restore = agentCommand({
     const input = file === '-' ? await cli.readInput() : await contentOfPipe(file)
     const archive = async (): Promise<Readable> =>
       decrypted(input ? Readable.from([input]) : await openFile(file), key)
+    // Imported here, because it loads the tables of all features, which `save` does not need.
+    const { surveyOf } = await import('../migrate/restored.ts')
     // If the archive is invalid, the agent reports why.
     const {
       omissions = [],
