@@ -14,6 +14,9 @@ export interface AgentAccess extends FeatureOnAgent {
   onClient(ask: ApiHandler, nodeId: string): Promise<ClientAccess>
 }
 
+/** The other tokens never register anything, and a sync takes time in proportion to the local services. */
+const registeringPurposes = ['default', 'agent', 'config_file_service_registration'] as const
+
 export async function openAccess(agent: AgentBasics, issued?: IssuedTokens): Promise<AgentAccess> {
   const { tools } = agent
   const config = withAcl(agent.config)
@@ -28,7 +31,7 @@ export async function openAccess(agent: AgentBasics, issued?: IssuedTokens): Pro
     },
     handlers: aclAgentHandlers(tokens),
     // A new token may permit registrations that the old token did not.
-    start: ({ local }) => tokens.onChange(() => local.syncSoon()),
+    start: ({ local }) => tokens.onChange(() => local.syncSoon(), registeringPurposes),
     reconfigure: (next) => tokens.reconfigure(withAcl(next).acl),
   }
 }

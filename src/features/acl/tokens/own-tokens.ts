@@ -38,7 +38,7 @@ export class OwnTokens implements AgentTokens {
   readonly #log: Logger
   #written: Promise<void> = Promise.resolve()
   #issued: IssuedTokens | undefined
-  readonly #listeners = new Set<() => void>()
+  readonly #listeners = new Map<() => void, readonly TokenPurpose[]>()
 
   private constructor(configured: AclConfig['tokens'], file: string | undefined, log: Logger) {
     this.#configured = configured
@@ -70,7 +70,7 @@ export class OwnTokens implements AgentTokens {
 
   use(issued: IssuedTokens): void {
     this.#issued = issued
-    issued.changes.add(() => this.#listeners.forEach((run) => run()))
+    issued.changes.add(() => this.#notify(tokenPurposes))
   }
 
   isRecovery(secret: string): boolean {
@@ -80,16 +80,16 @@ export class OwnTokens implements AgentTokens {
   async set(purpose: TokenPurpose, secret: string): Promise<void> {
     const before = this.get(purpose)
     this.#set = { ...this.#set, [purpose]: secret }
-    if (secret !== before) for (const run of this.#listeners) run()
+    if (secret !== before) this.#notify([purpose])
     await this.#save().catch(({ message }: Error) => {
       const reason = `the token is in use, but could not be saved and will be lost on restart: ${message}`
       throw failure('api.failed', { reason })
     })
   }
 
-  /** Calls `run` after each token change, over HTTP or in the configuration. */
-  onChange(run: () => void): Stop {
-    this.#listeners.add(run)
+  /** Calls `run` after each change of one of these tokens, over HTTP or in the configuration. */
+  onChange(run: () => void, purposes: readonly TokenPurpose[] = tokenPurposes): Stop {
+    this.#listeners.set(run, purposes)
     return () => void this.#listeners.delete(run)
   }
 
@@ -99,8 +99,11 @@ export class OwnTokens implements AgentTokens {
     const earlier = hashesOf(this.#configured)
     this.#configured = tokens
     void this.#follow(earlier, { isSaved: true })
-    const hasChanged = tokenPurposes.some((purpose, at) => this.get(purpose) !== before[at])
-    if (hasChanged) for (const run of this.#listeners) run()
+    this.#notify(tokenPurposes.filter((purpose, at) => this.get(purpose) !== before[at]))
+  }
+
+  #notify(changed: readonly TokenPurpose[]): void {
+    for (const [run, purposes] of this.#listeners) if (purposes.some((each) => changed.includes(each))) run()
   }
 
   /**

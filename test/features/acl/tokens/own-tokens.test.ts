@@ -130,3 +130,15 @@ test('a reload takes a configured token that changed, and keeps the others that 
   tokens.reconfigure(next)
   expect(changes).toBe(1)
 })
+
+test('a listener hears only of the tokens that it names', async () => {
+  const tokens = await open({})
+  let changes = 0
+  tokens.onChange(() => changes++, ['agent'])
+  await tokens.set('replication', 'set')
+  tokens.reconfigure({ tokens: secrets({ dns: 'new' }) } as AclConfig)
+  expect(changes).toBe(0)
+  await tokens.set('agent', 'set')
+  tokens.reconfigure({ tokens: secrets({ agent: 'new' }) } as AclConfig)
+  expect(changes).toBe(2)
+})
