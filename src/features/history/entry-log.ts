@@ -7,6 +7,8 @@ import type { Entry } from './records.ts'
 export class EntryLog implements CustomStore {
   bytes = 0
   #entries: Entry[] = []
+  /** The same entries, by case-folded service name. */
+  readonly #byService = new Map<string, Entry[]>()
   /** The changes of node checks in the latest log entry that had any, by case-folded node name. */
   #nodeChanges = { index: 0, byNode: new Map<string, Entry[]>() }
   readonly #report: ReportChange
@@ -23,38 +25,33 @@ export class EntryLog implements CustomStore {
   /** The oldest entry after which none was evicted. */
   get firstUnbroken(): Entry | undefined {
     const last = this.#entries.length - 1
-    return this.#entries[this.#positionOf(({ id }, at) => this.lastId - id === last - at)]
+    return this.#entries[positionIn(this.#entries, ({ id }, at) => this.lastId - id === last - at)]
   }
 
   /** Returns the entries with a higher ID, oldest first. IDs are missing where entries were evicted. */
-  after(id: number): readonly Entry[] {
-    return this.#entries.slice(this.#positionOf((entry) => entry.id > id))
+  after(id: number, service?: string): readonly Entry[] {
+    return this.#from((entry) => entry.id > id, service)
   }
 
   /** Like `after`, for an entry that a restore may have undone: IDs repeat then, but indexes do not. */
-  afterEntry(id: number, index: number): readonly Entry[] {
-    return this.#entries.slice(
-      this.#positionOf((entry) => (entry.createIndex === index ? entry.id > id : entry.createIndex > index)),
+  afterEntry(id: number, index: number, service?: string): readonly Entry[] {
+    return this.#from(
+      (entry) => (entry.createIndex === index ? entry.id > id : entry.createIndex > index),
+      service,
     )
   }
 
   /** Returns the entries written after this index, or undefined if an eviction or a restore may have removed some. */
   allSince(index: number): readonly Entry[] | undefined {
-    const start = this.#positionOf((entry) => entry.createIndex > index)
+    const start = positionIn(this.#entries, (entry) => entry.createIndex > index)
     const known = this.#entries[start - 1]
     const isWhole = known?.createIndex === index && this.lastId - known.id === this.#entries.length - start
     return isWhole ? this.#entries.slice(start) : undefined
   }
 
-  /** Binary search for the first entry that `isLater` accepts. `isLater` must also accept all later entries. */
-  #positionOf(isLater: (entry: Entry, at: number) => boolean): number {
-    let [low, high] = [0, this.#entries.length]
-    while (low < high) {
-      const middle = (low + high) >>> 1
-      if (isLater(this.#entries[middle] as Entry, middle)) high = middle
-      else low = middle + 1
-    }
-    return low
+  #from(isLater: (entry: Entry) => boolean, service: string | undefined): readonly Entry[] {
+    const entries = service === undefined ? this.#entries : (this.#byService.get(foldCase(service)) ?? [])
+    return entries.slice(positionIn(entries, isLater))
   }
 
   /** Only valid while the log entry with this index is applied. */
@@ -77,6 +74,8 @@ export class EntryLog implements CustomStore {
     if (this.bytes > bytesMax) {
       this.#entries = bytesMax === 0 ? [] : evict(this.#entries, bytesMax)
       this.bytes = bytesOf(this.#entries)
+      this.#byService.clear()
+      for (const entry of this.#entries) this.#addToService(entry)
     }
     this.#report(index, this.bytes)
   }
@@ -87,6 +86,23 @@ export class EntryLog implements CustomStore {
 
   load(entry: Entry): void {
     this.#entries.push(entry)
+    this.#addToService(entry)
     this.bytes += entry.bytes
   }
+
+  #addToService(entry: Entry): void {
+    const service = foldCase(entry.serviceName)
+    if (!this.#byService.get(service)?.push(entry)) this.#byService.set(service, [entry])
+  }
+}
+
+/** Binary search for the first entry that `isLater` accepts. `isLater` must also accept all later entries. */
+function positionIn(entries: readonly Entry[], isLater: (entry: Entry, at: number) => boolean): number {
+  let [low, high] = [0, entries.length]
+  while (low < high) {
+    const middle = (low + high) >>> 1
+    if (isLater(entries[middle] as Entry, middle)) high = middle
+    else low = middle + 1
+  }
+  return low
 }

@@ -56,10 +56,13 @@ export async function readHistory(context: RegistryContext, call: Call): Promise
     selection.has(entry)
   const matches = (entry: Entry): boolean =>
     search.finds(() => textsOf(entry)) && (filter.form === '' || filter.keep(entryJson(entry)))
+  const [service] = selection.services.size === 1 ? selection.services : []
   const candidates = state
     .store(historyEntries)
     .query((log) =>
-      afterIndex === undefined ? log.after(after ?? 0) : log.afterEntry(after ?? 0, afterIndex),
+      afterIndex === undefined
+        ? log.after(after ?? 0, service)
+        : log.afterEntry(after ?? 0, afterIndex, service),
     )
   const reply = await read(context, call, {
     query: narrowed(context, call, candidates, { selects: isWanted, filter }),
@@ -98,15 +101,25 @@ function completeFrom(state: StateReader): number | undefined {
 }
 
 const subjects: Readonly<
-  Record<string, (timelines: Timelines, selection: Selection) => readonly Timeline[]>
+  Record<string, (timelines: Timelines, selection: Selection, state: StateReader) => readonly Timeline[]>
 > = {
   services: (timelines) => timelines.services().concat(timelines.goneServices()),
   nodes: (timelines) => timelines.nodes(),
-  instances: (timelines, { nodes }) =>
-    (nodes.size === 0
-      ? timelines.nodesAndInstances()
-      : [...nodes].flatMap((node) => [...(timelines.on(node)?.values() ?? [])])
-    ).filter(({ serviceId }) => serviceId !== ''),
+  instances: (timelines, selection, state) =>
+    instanceCandidates(timelines, selection, state).filter(({ serviceId }) => serviceId !== ''),
+}
+
+/** Timelines are stored by node, so the catalog finds those of a service. */
+function instanceCandidates(
+  timelines: Timelines,
+  { nodes, services }: Selection,
+  state: StateReader,
+): readonly Timeline[] {
+  if (nodes.size > 0) return [...nodes].flatMap((node) => [...(timelines.on(node)?.values() ?? [])])
+  if (services.size === 0) return timelines.nodesAndInstances()
+  return [...services]
+    .flatMap((name) => state.instances(name).run().value)
+    .flatMap(({ node, service }) => timelines.on(node.name)?.get(service.id) ?? [])
 }
 
 export async function readTimelines(context: RegistryContext, call: Call): Promise<ApiReply> {
@@ -123,7 +136,7 @@ export async function readTimelines(context: RegistryContext, call: Call): Promi
   const isWanted = (timeline: Timeline): boolean =>
     (withGone || timeline.status !== '') && !(onlyFailing && isWell(timeline)) && selection.has(timeline)
   const form = JSON.stringify([of, selection.form, onlyFailing, withGone, filter.form])
-  const candidates = state.store(historyTimelines).query((timelines) => list(timelines, selection))
+  const candidates = state.store(historyTimelines).query((timelines) => list(timelines, selection, state))
   const concerns = (entry: Entry): boolean =>
     (entry.serviceName === '') === (of === 'nodes') && selection.has(entry)
   const reply = await read(context, call, {

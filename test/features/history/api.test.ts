@@ -270,3 +270,25 @@ test('a response says from when no entry is missing', async () => {
   expect(oldestUnbroken).not.toBe(all.at(-1))
   expect(await from()).toBe(oldestUnbroken?.Time)
 })
+
+test('the entries of one service are the same as in the whole history, also after an eviction', async () => {
+  const { get, write } = historyApi()
+  const entries = async (query: string) => (await get(`history?${query}`)).json as EntryJson[]
+  for (const bytesMax of [1_000_000, 4_000]) {
+    for (let at = 0; at < 20; at++)
+      write(...['web-1', 'api-1'].map((id) => instance(id, at % 2 ? 'passing' : 'critical')))
+    write(limitTo(bytesMax))
+    const ofWeb = (await entries('')).filter(({ ServiceName }) => ServiceName === 'web')
+    expect(await entries('service=WEB')).toEqual(ofWeb)
+    const { ID, Index } = ofWeb[1] as EntryJson
+    expect(await entries(`service=web&after=${ID}&after-index=${Index}`)).toEqual(ofWeb.slice(0, 1))
+  }
+})
+
+test('the timelines of a service are those of its instances on all nodes', async () => {
+  const { get, write } = historyApi()
+  write(instance('web-2', 'passing', { node: 'n2' }), instance('api-1', 'passing'))
+  expect((await get('timelines?of=instances&service=WEB&service=db')).json).toMatchObject(
+    ['web-1', 'web-2', 'db-1'].map((ServiceID) => ({ ServiceID })),
+  )
+})
