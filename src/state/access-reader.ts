@@ -3,8 +3,8 @@ import type { StateReader } from './reader.ts'
 import type { TableRef } from './schema/table.ts'
 import { foldCase } from './topics.ts'
 
-/** Records by the IDs that they link to, or by the case-folded name of their auth method. */
-export type AccessGroup = 'policies' | 'roles' | 'authMethod'
+/** Records by the IDs that they link to, by the case-folded name of their auth method, or by the names in their identities. */
+export type AccessGroup = 'policies' | 'roles' | 'authMethod' | 'services' | 'firstNode'
 
 /** The feature `acl` declares these tables. The core finds them by name, because it checks the permissions of every request. */
 export const accessTables: {

@@ -52,7 +52,13 @@ export const tokens = table({
   record: token,
   key: ({ accessorId }) => accessorId,
   unique: { secret: ({ secretHash }) => secretHash },
-  groups: { policies: ({ policies }) => policies, roles: ({ roles }) => roles, authMethod: authMethodOf },
+  groups: {
+    policies: ({ policies }) => policies,
+    roles: ({ roles }) => roles,
+    authMethod: authMethodOf,
+    services: ({ serviceIdentities }) => serviceIdentities.map(({ serviceName }) => serviceName),
+    firstNode: ({ nodeIdentities }) => nodeIdentities[0]?.nodeName,
+  },
   command: [changeAccess, bootstrapAccess],
   snapshotKind: 62,
   // Records when the ACL system was bootstrapped. Without this mark, anyone could bootstrap again.

@@ -91,14 +91,7 @@ const filters: Readonly<Record<string, (tokens: Tokens, wanted: string) => Query
   policy: (tokens, wanted) => tokens.where('policies', wanted),
   role: (tokens, wanted) => tokens.where('roles', wanted),
   authmethod: (tokens, wanted) => tokens.where('authMethod', wanted),
-  servicename: (tokens, wanted) =>
-    tokens.select(`of service ${wanted}`, (rows) =>
-      rows
-        .all()
-        .filter(({ serviceIdentities }) =>
-          serviceIdentities.some(({ serviceName }) => serviceName === wanted),
-        ),
-    ),
+  servicename: (tokens, wanted) => tokens.where('services', wanted),
 }
 
 function tokensWanted(tokens: Tokens, query: QueryString): Query<readonly TokenRecord[]> {

@@ -21,7 +21,7 @@ import type { Parts } from './parts.ts'
 import { askAllServers, type Report } from './reports.ts'
 import { newestKeyOf, stageOf, withNewGossipKey } from './rotation.ts'
 import { endOf } from './sweeper.ts'
-import { agentTokens } from './tokens.ts'
+import { tokensOfHost } from './tokens.ts'
 
 export type EnrolmentContext = RegistryContext & Parts
 type Context = EnrolmentContext
@@ -191,11 +191,7 @@ export async function removeHost(context: Context, { rest: name, query }: Call):
     const removed = isStolen ? ledger.hosts.where('removed', foldCase(name)) : []
     host =
       ledger.hostNamed(name) ?? removed.toSorted((a, b) => b.modifyIndex - a.modifyIndex)[0] ?? noHost(name)
-    // It may have a second token, which was replaced but has not expired yet.
-    const own = agentTokens(registry).filter(
-      ({ accessorId, nodeIdentities }) =>
-        accessorId === host.token || nodeIdentities[0]?.nodeName === host.name,
-    )
+    const own = tokensOfHost(registry, host)
     const hosts = [{ ...host, removedAt: host.removedAt ?? registry.nowMs() }]
     const removal = { hosts, remove: { tokens: own.map(({ accessorId }) => accessorId) } }
     if (!isStolen) return removal

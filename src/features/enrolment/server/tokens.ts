@@ -3,6 +3,7 @@ import * as builtIn from '../../../access/built-in.ts'
 import { tokenWithPolicies, withHashes } from '../../../access/new-token.ts'
 import { policyTemplate } from '../../../access/templates.ts'
 import type { Registry } from '../../../ports/registry.ts'
+import { accessTables } from '../../../state/access-reader.ts'
 import type { PolicyData, TokenData } from '../../../state/access.ts'
 import type { ClusterKey } from '../cluster-key.ts'
 import type { HostRow } from '../tables.ts'
@@ -14,9 +15,16 @@ const agentMark = 'e2701ed0e270'
 /** How long a replaced token still works, so that no request fails before its agent has the next. */
 const graceMs = 600_000
 
+const isOfAgent = ({ accessorId }: TokenData): boolean => accessorId.endsWith(agentMark)
+
 export function agentTokens({ state }: Pick<Source, 'state'>): readonly TokenData[] {
-  const all = state.access.all('tokens').run().value
-  return all.filter(({ accessorId }) => accessorId.endsWith(agentMark))
+  return state.access.all('tokens').run().value.filter(isOfAgent)
+}
+
+/** An operator may have edited the host's token, and a second one may have been replaced but not have expired yet. */
+export function tokensOfHost(source: Pick<Source, 'state'>, { name, token }: HostRow): readonly TokenData[] {
+  const named = source.state.table(accessTables.tokens).rows().where('firstNode', name)
+  return [...new Set([...named, tokenIn(source, token) ?? []].flat())].filter(isOfAgent)
 }
 
 export const tokenIn = ({ state }: Pick<Source, 'state'>, accessorId: string): TokenData | undefined =>
