@@ -162,6 +162,9 @@ const knownInBlock: ReadonlySet<string> = new Set([
 ])
 const isNamespaceBlock = ([key]: Member): boolean => blockKeys.includes(key.toLowerCase())
 
+/** False only for a text without such a block, which is then not worth parsing. An escape could spell the keyword. */
+export const mayHaveNamespaceBlock = (rules: string): boolean => /namespace|\\/i.test(rules)
+
 function namespaceBlocks([key, value]: Member, isStrict: boolean): readonly Block[] {
   const isPrefix = key.toLowerCase() === 'namespace_prefix'
   return [value ?? []].flat().flatMap((named: unknown) =>

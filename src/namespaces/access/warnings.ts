@@ -1,6 +1,6 @@
 /** Who gains access to a new namespace, and who lacks it. */
 import { matches } from '../../access/policy.ts'
-import { readPolicy } from '../../access/read-policy.ts'
+import { mayHaveNamespaceBlock, readPolicy } from '../../access/read-policy.ts'
 import type { RegistryContext } from '../../api/reading/registry-context.ts'
 import type { Rights } from '../../api/rights.ts'
 import { TimeSlice } from '../../base/steps.ts'
@@ -46,6 +46,7 @@ async function policiesFor({ registry }: Context, namespace: string): Promise<re
 }
 
 function hasBlockFor(rules: string, namespace: string): boolean {
+  if (!mayHaveNamespaceBlock(rules)) return false
   try {
     return readPolicy(rules, 'state').blocks.some((block) => matches(block, namespace))
   } catch (error) {

@@ -11,6 +11,8 @@ const policies = [
   { name: 'prefix', rules: 'namespace "x" {} namespace_prefix "d" {}' },
   { name: 'exact', rules: 'namespace "dev" {}', datacenters: ['dc1'] },
   { name: 'elsewhere', rules: 'namespace "dev" {}', datacenters: ['dc2'] },
+  { name: 'escaped', rules: '{"n\\u0061mespace": {"odd": {}}}' },
+  { name: 'capitals', rules: 'NAMESPACE "odd" {}' },
   { name: 'unreadable', rules: 'namespace "dev" {' },
   ...Array.from('abcdefghijk', (name) => ({ name, rules: 'namespace "busy" {}' })),
 ].map((policy) => aPolicy({ id: policy.name, ...policy }))
@@ -18,6 +20,7 @@ registry.apply({ type: 'change-access', set: { policies }, remove: {} })
 
 test.for([
   ['admin', 'deny', 'dev', ['now apply in "dev": exact, prefix.', 'DNS and alerts']],
+  ['admin', 'deny', 'odd', ['"odd": capitals, escaped.', 'DNS and alerts']],
   ['admin', 'deny', 'busy', ['i, j and 1 more.', 'DNS and alerts']],
   ['operator', 'deny', 'dev', [': their names need acl:read.', 'DNS and alerts']],
   ['admin', 'allow', 'prod', ['anybody can read and change "prod"']],
