@@ -65,8 +65,8 @@ export function answerNodes(
     form: form + filter.form,
     visible: visibleNodes,
     nodeOf: ({ name }) => name,
-    encode: (nodes) =>
-      encodeCached(nodes, (node) => (keep(node) ? nodeJson(node, datacenter) : undefined), filter),
+    // A long list is encoded in several turns, however few of its rows remain.
+    encode: (nodes) => encodeCached(nodes.filter(keep), (node) => nodeJson(node, datacenter), filter),
   })
 }
 
