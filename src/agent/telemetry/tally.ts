@@ -60,7 +60,9 @@ export class Tally implements Meter {
 
   /** The distinct values, rounded to a sixteenth, smallest first. */
   *distinct(): Iterable<{ readonly value: number; readonly count: number }> {
-    for (const [bucket, count] of this.#buckets.entries()) {
+    if (this.count === 0) return
+    for (let bucket = bucketOf(this.min), last = bucketOf(this.max); bucket <= last; bucket++) {
+      const count = this.#buckets[bucket] as number
       if (count > 0) yield { value: Math.min(Math.max(valueIn(bucket), this.min), this.max), count }
     }
   }
