@@ -9,8 +9,9 @@ const slowTicks = 6
 /** As long as the core waits before a leader steps down. */
 const stalledTicks = 128
 const retryTicks = 10
-/** The next heartbeat is at most three ticks later, so a commit index is stored within ten. */
-const idleTicks = 7
+/** A commit index is stored at the first wake-up after `idleTicks`. If no heartbeat brings one, a timer does. */
+const idleTicks = 6
+const idleTicksMax = 10
 /** A disk counts as slow after this many consecutive slow writes, until there has been none for `recoveredTicks`. */
 const slowWritesMin = 4
 const recoveredTicks = 800
@@ -62,6 +63,13 @@ export class LogWriter {
    */
   flushIfIdle(commit: LogIndex): Promise<void> | undefined {
     return this.#parts.clock.nowMs() >= this.#idleAtMs ? this.#flush(commit) : undefined
+  }
+
+  /** When `flushIfIdle` must be called again at the latest. `Infinity` if a call now leaves nothing to do. */
+  flushDueMs(commit: LogIndex): number {
+    const { clock, tickMs } = this.#parts
+    const isWaiting = this.#lacks(commit) && clock.nowMs() < this.#idleAtMs
+    return isWaiting ? this.#idleAtMs + (idleTicksMax - idleTicks) * tickMs : Number.POSITIVE_INFINITY
   }
 
   /** True if ticks may be skipped, because no duration is being counted. */
@@ -124,7 +132,9 @@ export class LogWriter {
     const { clock, conditions, tickMs } = this.#parts
     this.#stored = { hard, commit, notes }
     this.#idleAtMs = clock.nowMs() + idleTicks * tickMs
-    this.#slowWrites = this.#ticks >= slowTicks ? this.#slowWrites + 1 : 0
+    // A write that began during a sleep misses some ticks, so only the clock can show that it was fast.
+    if (this.#ticks >= slowTicks) this.#slowWrites++
+    else if (tookMs < slowTicks * tickMs) this.#slowWrites = 0
     for (const code of ['disk-stalled', 'disk-full', 'out-of-files'] as const) conditions.end(code)
     if (this.#slowWrites < slowWritesMin) return
     this.#ticksSinceSlow = 0

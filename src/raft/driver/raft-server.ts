@@ -354,10 +354,11 @@ class Driver implements RaftServer {
     this.#execute(this.#core.takeEffects())
     const isIdle = this.#barriers.isEmpty && this.#proposals.count === 0 && this.#writer.isIdle
     const idleUntilMs = isIdle ? this.#core.idleUntilMs() : undefined
+    const commit = durableCommit(this.#status)
     if (idleUntilMs === undefined) this.#ticker.stayAwake(this.#core.electionTimeoutAtMs())
-    else this.#ticker.sleepUntil(idleUntilMs)
+    else this.#ticker.sleepUntil(Math.min(idleUntilMs, this.#writer.flushDueMs(commit)))
     // Last, so that this write brings no ticks, unless the next heartbeat finds it unfinished.
-    if (!this.#stopped) this.#writer.flushIfIdle(durableCommit(this.#status))?.catch(this.#fail)
+    if (!this.#stopped) this.#writer.flushIfIdle(commit)?.catch(this.#fail)
   }
 
   #wake(): void {

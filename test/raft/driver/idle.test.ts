@@ -49,6 +49,22 @@ class Group {
     await this.pass(0)
   }
 
+  /** b sends an entry, and then announces that it is committed. */
+  async beSent(index: number): Promise<void> {
+    const entries = [{ index, term: 1, type: EntryType.command, data: Buffer.from('x') }]
+    const prevIndex = index - 1
+    this.a.receive('b', { kind: 'append', term: 1, prevIndex, prevTerm: 1, commit: prevIndex, entries })
+    await this.pass(1)
+    this.a.receive('b', { kind: 'heartbeat', term: 1, commit: index, round: 0 })
+    await this.pass(1)
+  }
+
+  slowDiskTo(ms: number): void {
+    const { store, heap } = this.a
+    const persist = store.persist.bind(store)
+    store.persist = (batch) => new Promise((resolve) => heap.after(ms, () => resolve(persist(batch))))
+  }
+
   async untilPreVoteMs(): Promise<number> {
     const beganMs = this.nowMs
     await this.until(() => this.a.raft.status().role === 'pre-candidate')
@@ -157,15 +173,43 @@ describe('an idle follower', () => {
 
   test('needs no timer for a single write, and stores its commit index within 250 ms', async () => {
     const all = await idleFollower()
-    const entries = [{ index: 2, term: 1, type: EntryType.command, data: Buffer.from('x') }]
     const timers = await timersIn(all, async () => {
-      all.a.receive('b', { kind: 'append', term: 1, prevIndex: 1, prevTerm: 1, commit: 2, entries })
-      for (const ms of [1, 1]) await all.pass(ms)
+      await all.beSent(2)
       await all.beLed(3)
     })
     await all.pass(23)
     expect(timers).toBe(0)
     expect((await all.a.store.open()).commit).toBe(2)
+  })
+
+  test('stores its commit index within 250 ms, also if the heartbeats end', async () => {
+    const all = await idleFollower()
+    await all.beSent(2)
+    await all.pass(68)
+    await all.beLed(1)
+    await all.pass(107)
+    expect((await all.a.store.open()).commit).toBe(2)
+  })
+
+  test.each([160, 200, 300])(
+    'notices a disk that takes %i ms for each of a few single writes',
+    async (ms) => {
+      const all = await idleFollower()
+      all.slowDiskTo(ms)
+      for (const index of [2, 3, 4, 5]) {
+        await all.beSent(index)
+        await all.beLed(14)
+      }
+      expect(all.a.raft.conditions().map(({ code }) => code)).toEqual(['disk-slow'])
+    },
+  )
+
+  test('reports a disk that stalls while it stores the commit index', async () => {
+    const all = await idleFollower()
+    await all.beSent(2)
+    all.slowDiskTo(60_000)
+    await all.beLed(50)
+    expect(all.a.raft.conditions().map(({ code }) => code)).toEqual(['disk-stalled'])
   })
 
   test('ends a read at its deadline', async () => {
@@ -197,21 +241,18 @@ describe('an idle leader', () => {
     expect(await timersIn(all, () => all.pass(10 * heartbeatMs))).toBeLessThanOrEqual(11)
   })
 
-  test.each([5, 30, 50, 70])(
-    'gives a write %i ms after a heartbeat no wake-up of its own',
-    async (ms) => {
-      const all = await idleLeader()
-      await all.until(() => all.times.has('heartbeat'))
-      await all.pass(ms)
-      const timers = await timersIn(all, async () => {
-        const written = all.a.raft.propose(Buffer.from('x'))
-        await all.pass(255)
-        expect((await all.a.store.open()).commit).toBe((await written).index)
-        await all.pass(5 * heartbeatMs - 255)
-      })
-      expect(timers).toBe(5)
-    },
-  )
+  test.each([5, 30, 50, 70])('gives a write %i ms after a heartbeat no wake-up of its own', async (ms) => {
+    const all = await idleLeader()
+    await all.until(() => all.times.has('heartbeat'))
+    await all.pass(ms)
+    const timers = await timersIn(all, async () => {
+      const written = all.a.raft.propose(Buffer.from('x'))
+      await all.pass(255)
+      expect((await all.a.store.open()).commit).toBe((await written).index)
+      await all.pass(5 * heartbeatMs - 255)
+    })
+    expect(timers).toBe(5)
+  })
 
   test('announces the commit of a single write at once, and of the next one with a delay', async () => {
     const all = await idleLeader()
