@@ -14,6 +14,9 @@ export function certificatesIn(pem: string): (X509Certificate | undefined)[] {
   })
 }
 
+/** Much faster than parsing them. */
+export const countCertificates = (pem: string): number => pem.match(block)?.length ?? 0
+
 /** Re-encodes the certificates from their parsed form. Text without any certificate is returned unchanged. */
 export function normalPem(pem: string): string {
   return (

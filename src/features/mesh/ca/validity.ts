@@ -1,7 +1,7 @@
 /** When a root is dropped from the bundle, and when a certificate is about to expire. Used by conditions and `explain`. Pure. */
 import type { X509Certificate } from 'node:crypto'
 import type { Condition } from '../../../base/condition.ts'
-import { certificatesIn } from './pem.ts'
+import { certificatesIn, countCertificates } from './pem.ts'
 import type { Root } from './records.ts'
 
 export type Validity = Pick<Root, 'notBeforeMs' | 'notAfterMs'>
@@ -63,6 +63,8 @@ export interface Supplied extends Validity {
 
 /** The CAs that follow the root in `RootCert`. Proxies trust them too, and some reject a chain that ends in an expired CA. */
 export function appendedTo({ rootCert, notAfterMs }: Pick<Root, 'rootCert' | 'notAfterMs'>): Supplied[] {
+  // Conditions ask every few seconds, and most roots stand alone.
+  if (countCertificates(rootCert) < 2) return []
   const remedy = 'renew or remove it with proconsul connect ca set-config'
   return validitiesIn(rootCert)
     .filter((each) => each.notAfterMs < notAfterMs)
