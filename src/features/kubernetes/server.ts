@@ -45,8 +45,9 @@ export function missingWriters(state: StateReader, clock: Clock): () => readonly
     const { value: nodes } = state.nodes().run()
     // A registration may have erased the metadata, and the node of Consul's sync has no lock.
     const folders = new Set(state.kvKeys(locksFolder, '/').run().value)
+    const hasLock = (node: string): boolean => folders.size > 0 && folders.has(lockFolderOf(node))
     const all = nodes
-      .filter(({ name, meta }) => isFromKubernetes(meta) || folders.has(lockFolderOf(name)))
+      .filter(({ name, meta }) => isFromKubernetes(meta) || hasLock(name))
       .flatMap(({ name }) => complaintsAbout(name))
     sinceMs = new Map(all.map((complaint) => [complaint, sinceMs.get(complaint) ?? nowMs]))
     const overdue = [...sinceMs]
