@@ -51,3 +51,15 @@ test.each([
   expect(reply).toMatchObject({ status, text: expect.stringContaining(text) })
   expect(registry.noted).toEqual([])
 })
+
+test('each node has an answer of its own, also if that is long enough to be cached', async () => {
+  const { api, registry } = registryWorld()
+  const names = ['a', 'b'].map((letter) => letter.repeat(512))
+  for (const name of names) {
+    const node = aNode({ name })
+    registry.apply({ type: 'register', node, skipNodeUpdate: false, service: undefined, checks: [] })
+    registry.apply({ type: 'set-coordinates', coordinates: [{ node: name, coordinate: aCoordinate(0.5) }] })
+  }
+  for (const Node of names)
+    expect((await ask(api, `GET /v1/coordinate/node/${Node}`)).json).toEqual([{ ...row, Node }])
+})

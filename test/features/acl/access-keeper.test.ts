@@ -3,6 +3,7 @@ import { keepAccess } from '../../../src/features/acl/access-keeper.ts'
 import { builtInPolicies } from '../../../src/access/built-in.ts'
 import { markOwnRecords } from '../../../src/access/origin.ts'
 import type { AclConfig } from '../../../src/features/acl/settings.ts'
+import { Cancellation } from '../../../src/base/cancellation.ts'
 import { anonymousAccessorId } from '../../../src/base/failure.ts'
 import { floorLevel } from '../../../src/base/format-level.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
@@ -157,6 +158,19 @@ test('expired tokens are removed, in other datacenters only local ones', async (
   expect(tokenIds()).toEqual(['global', 'lasting'])
   await lead()
   expect(tokenIds()).toEqual([anonymousAccessorId, 'lasting'])
+})
+
+test('frequent passes do not postpone the removal of expired tokens', async () => {
+  const tokens = [aToken({ accessorId: 'brief', expiresAtMs: clock.nowMs() + 5_000 })]
+  registry.apply({ type: 'change-access', set: { tokens }, remove: {} })
+  const config = { primaryDatacenter: 'dc1', acl: { enabled: true } as AclConfig }
+  const task = keepAccess({ registry, clock, log: silentLogger }, config)
+  const waitsMs = []
+  for (let pass = 0; pass < 3; pass++) {
+    waitsMs.push(await task.run(new Cancellation()))
+    clock.advance(5_000)
+  }
+  expect([waitsMs, tokenIds()]).toEqual([[10_000, 5_000, 10_000], [anonymousAccessorId]])
 })
 
 const copiedUpTo = (index: number) => ({

@@ -64,6 +64,12 @@ describe('with a JWT', () => {
     })
   })
 
+  test('a method with capitals in its name finds its binding rules', async () => {
+    await aMethod({ Name: 'Corp', Type: 'jwt', Config: keys }, { AuthMethod: 'Corp' })
+    const reply = await login(await issuer.issue({ sub: 'web' }), { AuthMethod: 'Corp' })
+    expect(reply.json).toMatchObject({ ServiceIdentities: [{ ServiceName: 'web' }] })
+  })
+
   test("Nomad's two rules tell services from tasks", async () => {
     await world.ask('PUT /v1/acl/role', { Name: 'tasks' })
     const Config = { ...keys, ClaimMappings: { nomad_service: 'nomad_service' } }

@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest'
 import { seededRandom } from '../../../src/base/random.ts'
 import { protections, recentInstances } from '../../../src/features/protection/records.ts'
+import { Schedule } from '../../../src/features/protection/schedule.ts'
 import { ask } from '../../support/api-world.ts'
 import { newStore } from '../../support/new-store.ts'
 import { World } from './world.ts'
@@ -333,4 +334,20 @@ test('after any changes, the counts are right, a restore shows the same, and str
     expect(restored.instances('web').run()).toEqual(state.instances('web').run())
   }
   expect([...phases]).toEqual(expect.arrayContaining(['ready', 'starting', 'active', 'paused']))
+})
+
+test('a step that is no longer needed leaves no deadline, which would make the leader spin', async () => {
+  const world = await new World().begin('abcd')
+  const { state } = world.server.registry
+  const schedule = new Schedule()
+  const now = { monotonicMs: 0, wallMs: 0, isWallTrusted: false }
+  world.set('abcd', 'critical')
+  await world.pass()
+  schedule.due(state, now)
+  expect(schedule.next).toBeLessThan(Infinity)
+  world.set('abcd', 'passing')
+  await world.pass(20 * minute)
+  await world.pass(20 * minute)
+  schedule.due(state, now)
+  expect(schedule.next).toBe(Infinity)
 })

@@ -62,6 +62,17 @@ test('an alias of a local service is updated immediately, wherever it is defined
   await agent.stop()
 })
 
+test('an alias of a local service follows the checks of the node too', async () => {
+  const { agent } = await aWorld()
+  agent.start()
+  await agent.registerService(aService('web'), [], false)
+  await agent.registerCheck(aDefinition(ttl(60_000), { name: 'disk' }))
+  await agent.registerCheck(aDefinition(alias, { name: 'copy' }))
+  agent.updateCheck('disk', 'warning', 'nearly full')
+  await eventually('the copy warns', () => agent.checks().get('copy')?.status === 'warning')
+  await agent.stop()
+})
+
 test('an alias that names its own node does not look at itself', async () => {
   const { agent } = await aWorld()
   agent.start()
