@@ -57,8 +57,8 @@ export const languages: Readonly<Record<string, Language>> = {
       {
         command: ['javac', '-version'],
         version: /javac (\d+)/,
-        atLeast: 17,
-        install: 'a JDK 17 or newer from https://adoptium.net',
+        atLeast: 25,
+        install: 'a JDK 25 or newer from https://adoptium.net',
       },
       {
         command: ['mvn', '--version'],
@@ -76,8 +76,8 @@ export const languages: Readonly<Record<string, Language>> = {
       {
         command: ['go', 'version'],
         version: /go1\.(\d+)/,
-        atLeast: 26,
-        install: 'Go 1.26 or newer from https://go.dev/dl',
+        atLeast: 27,
+        install: 'Go 1.27 or newer from https://go.dev/dl',
       },
     ],
     build: [['go', 'build', '-o', 'bin/', './...']],
@@ -90,8 +90,8 @@ export const languages: Readonly<Record<string, Language>> = {
         // Debian has the module in a package of its own.
         command: ['python3', '-c', 'import ensurepip, sys; print(sys.version)'],
         version: /^3\.(\d+)/,
-        atLeast: 10,
-        install: 'Python 3.10 or newer with its module venv (on Debian: apt install python3-venv)',
+        atLeast: 15,
+        install: 'Python 3.15 or newer, with its module venv, from https://www.python.org/downloads',
       },
     ],
     build: [

@@ -4,7 +4,7 @@
  *     npm run go-suite                   all tests for supported features
  *     npm run go-suite -- 'KV|Session'   tests with matching names
  *
- * Needs Go 1.26 or newer and a module proxy, because the released module includes its tests. Building takes a minute,
+ * Needs Go 1.27 or newer and a module proxy, because the released module includes its tests. Building takes a minute,
  * running them about five minutes on two idle cores.
  */
 import { execFileSync, spawn, spawnSync } from 'node:child_process'
@@ -24,7 +24,7 @@ import { beyond } from './go-suite-beyond.ts'
 
 const client = 'github.com/hashicorp/consul/api@v1.34.5'
 const kit = 'github.com/hashicorp/consul/sdk@v0.18.2'
-const newestTooOldGo = 25
+const newestTooOldGo = 26
 const proconsul = join(import.meta.dirname, '../bin/proconsul')
 
 const folder = mkdtempSync(join(tmpdir(), 'proconsul-go-'))

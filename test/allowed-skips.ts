@@ -16,7 +16,7 @@ export const allowedSkips: readonly AllowedSkip[] = [
   {
     file: 'test/e2e/oidc.test.ts',
     test: "Consul's Go client",
-    reason: 'needs Go 1.26, and a minute to download and compile the client; set GO_CLIENT=1',
+    reason: 'needs Go 1.27, and a minute to download and compile the client; set GO_CLIENT=1',
   },
   {
     file: 'test/interop/examples.test.ts',

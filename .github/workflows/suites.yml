@@ -21,7 +21,7 @@ jobs:
     timeout-minutes: ${{ inputs.full && 300 || 90 }}
     # The suites need root on Debian, network namespaces and a Docker daemon of their own.
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       options: --privileged --init --volume /var/lib/docker --sysctl net.ipv6.conf.all.disable_ipv6=0
     env:
       # The checkout belongs to another user than root.
@@ -44,7 +44,12 @@ jobs:
           apt-get install -yq --no-install-recommends iproute2
           ip address add fe80::1/64 dev lo nodad
       - if: inputs.full
-        run: apt-get install -yq --no-install-recommends default-jdk-headless maven
+        run: |
+          micromamba create --yes --quiet --prefix /opt/java --channel conda-forge openjdk=25 maven
+          echo /opt/java/bin >>"$GITHUB_PATH"
+      - uses: actions/setup-python@v6
+        with:
+          python-version: '3.15'
       - if: inputs.full
         uses: actions/setup-go@v6
         with:
