@@ -1,4 +1,4 @@
-# What builds the program: Debian or Ubuntu with Node.js 20 or newer, and npm.
+# What builds the program: Debian or Ubuntu with Node.js 26 or newer, and npm.
 ARG BASE=node:26-slim
 FROM ${BASE} AS build
 

@@ -36,7 +36,7 @@ try {
     input: Object.fromEntries(entries.map((name) => [name, join(sdk, 'src', `${name}.ts`)])),
     platform: 'node',
     external: ['@grpc/grpc-js'],
-    transform: { target: 'node20' },
+    transform: { target: 'node26' },
   })
   rmSync(built, { recursive: true, force: true })
   for (const [format, type] of Object.entries(formats)) {

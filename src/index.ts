@@ -54,9 +54,9 @@ export async function startAgent(
   options: AgentOptions = {},
 ): Promise<EmbeddedAgent> {
   const { node } = process.versions
-  if (Number.parseInt(node, 10) < 24) {
+  if (Number.parseInt(node, 10) < 26) {
     throw new Error(
-      `startAgent needs Node.js 24 or newer, and this is ${node}. The proconsul command bundles its own`,
+      `startAgent needs Node.js 26 or newer, and this is ${node}. The proconsul command bundles its own`,
     )
   }
   const { startEmbedded } = await import('./embedded.ts')

@@ -3,7 +3,7 @@ import fs from 'node:fs'
 import { join } from 'node:path'
 
 // An editor may start Vitest with the system's Node.js, on which a named import would fail without a remedy.
-if (Number.parseInt(process.versions.node, 10) < 24)
+if (Number.parseInt(process.versions.node, 10) < 26)
   throw new Error(
     `the tests cannot run on Node.js ${process.version}; use node_modules/.bin/node, or npx vitest`,
   )

@@ -193,7 +193,7 @@ test('the Debian package brings a user, settings and a service, and only purging
   root.run('dpkg --purge proconsul; ! test -e /var/lib/proconsul')
 })
 
-test('npm installs the packed project, with Node.js 20', async () => {
+test('npm installs the packed project', async () => {
   const root = cleanRoot([], [release.file('proconsul-[0-9]*.tgz')])
   addNode(root)
   root.run('npm install --global /root/*.tgz')

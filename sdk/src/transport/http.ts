@@ -17,7 +17,7 @@ import { backoff, pause } from './pause.ts'
 import { queryText, type QueryParameters } from './query.ts'
 import { targetOf, tlsOf, tokenOf, type ClientSettings, type Target } from './settings.ts'
 
-/** Otherwise an intermediate CA in `ca` is only trusted together with its root. Needs Node.js 20.18 or 22.9. */
+/** Otherwise an intermediate CA in `ca` is only trusted together with its root. */
 const anyListedAuthority = { allowPartialTrustChain: true }
 
 export interface HttpRequest {

@@ -1,6 +1,6 @@
 /**
  * Functions of the C library that Node.js does not offer, called through the experimental `node:ffi`. Each loader fails if this
- * system or this release of Node.js lacks its functions, so every caller needs a fallback.
+ * system or this release of Node.js lacks its functions, so every caller must expect that.
  */
 import { getBuiltinModule } from 'node:process'
 

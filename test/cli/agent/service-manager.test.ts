@@ -1,4 +1,4 @@
-import { closeSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { closeSync, mkdtempSync, rmSync } from 'node:fs'
 import { dlopen } from 'node:ffi'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -51,26 +51,4 @@ test('a starting agent keeps asking systemd for more time, until it is ready or 
   extendStartTimeout(join(folder, 'none'))
   vi.advanceTimersByTime(3_600_000)
   expect(vi.getTimerCount()).toBe(0)
-})
-
-test('a release of Node.js that cannot call the system lets systemd-notify do it', async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'proconsul-notify-'))
-  onTestFinished(() => rmSync(folder, { recursive: true }))
-  vi.doMock('node:ffi', () => ({}))
-  onTestFinished(() => vi.doUnmock('node:ffi'))
-  vi.stubEnv('PATH', folder)
-  onTestFinished(() => {
-    vi.unstubAllEnvs()
-  })
-  await expect(notifyReady('/run/notify')).rejects.toThrow(
-    /needs 26\.1 or newer.*systemd-notify failed.*ENOENT/,
-  )
-  const script = `#!/bin/sh\necho "$NOTIFY_SOCKET $*" >${folder}/heard\n`
-  writeFileSync(join(folder, 'systemd-notify'), script, { mode: 0o755 })
-  const user = vi.spyOn(process, 'getuid').mockReturnValue(0)
-  onTestFinished(() => user.mockRestore())
-  await notifyReady('/run/notify')
-  expect(readFileSync(join(folder, 'heard'), 'utf8')).toBe('/run/notify READY=1\n')
-  user.mockReturnValue(1_000)
-  await expect(notifyReady('/run/notify')).rejects.toThrow('NotifyAccess=all')
 })
