@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { Authorizers } from '../../src/access/authorizers.ts'
 import { readPolicy } from '../../src/access/read-policy.ts'
@@ -45,7 +45,7 @@ test.each<[what: string, uses: readonly Use[], policy: string]>([
   expect(suggestPolicy(uses)).toBe(policy)
 })
 
-test('a suggested policy allows everything that was done, and is not longer than needed', () => {
+test('a suggested policy allows everything that was done, and is not longer than needed', async () => {
   const anyName = fc
     .array(fc.constantFrom('a', 'b', '/', '${', '"', '\\', 'é'), { maxLength: 5 })
     .map((parts) => parts.join(''))
@@ -68,7 +68,7 @@ test('a suggested policy allows everything that was done, and is not longer than
     }),
   )
   const pool = new Authorizers({ defaultPolicy: 'deny', hash: (text) => text })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(anyUse, { maxLength: 60 }), (uses) => {
       const { rules } = readPolicy(suggestPolicy(uses), 'request')
       const authorizer = pool.of([{ rules, blocks: [] }])

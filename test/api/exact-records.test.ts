@@ -1,5 +1,5 @@
 /** Agents of Consul compare their records with those in the catalog, and register again what differs. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { beforeEach, expect, test } from 'vitest'
 import { newestLevel } from '../../src/base/format-level.ts'
 import { exactHeader } from '../../src/ports/route.ts'
@@ -70,7 +70,7 @@ function inGo(unset: Json, { MeshGateway, Expose, ...others }: Json): Json {
 }
 
 test('an agent reads back exactly what it registered', async () => {
-  const property = fc.asyncProperty(anyNode, anyService, anyDefinition, async (node, service, definition) => {
+  const property = fc.property(anyNode, anyService, anyDefinition, async (node, service, definition) => {
     const Definition = { ...unsetDefinition, ...definition }
     await register(node, service, { Definition })
     const found = await readBack()

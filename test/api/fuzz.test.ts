@@ -1,5 +1,5 @@
 /** Requests that somebody means, and what is left of them when they are damaged on the way. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { Cancellation } from '../../src/base/cancellation.ts'
 import { cases } from '../compat/case.ts'
@@ -72,7 +72,7 @@ test('every mutated request has a response, and none causes an internal error', 
     inBody: fc.array(edit, { maxLength: 3 }),
   })
   await fc.assert(
-    fc.asyncProperty(request, async ({ asked, inTarget, inBody }) => {
+    fc.property(request, async ({ asked, inTarget, inBody }) => {
       const [path = '', query = ''] = damaged(asked.target.slice(4), inTarget).split('?')
       const reply = await api({
         method: asked.method,

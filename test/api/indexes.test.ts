@@ -1,5 +1,5 @@
 /** Whoever waits has an index and nothing else: it must move with every answer. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { ask, registryWorld } from '../support/api-world.ts'
 
@@ -52,7 +52,7 @@ const change = fc.oneof(
 
 test('an answer that is another one has a higher index', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(change, { minLength: 10, maxLength: 30 }), async (changes) => {
+    fc.property(fc.array(change, { minLength: 10, maxLength: 30 }), async (changes) => {
       const { api } = registryWorld()
       const before = new Map<string, { readonly index: number; readonly text: string }>()
       for (const [path, body] of changes) {

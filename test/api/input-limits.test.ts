@@ -1,5 +1,5 @@
 /** Counts in requests have limits, which are checked before anything is built. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { Reader } from '../../src/base/msgpack/reader.ts'
 import { jsonExcess, jsonLimits } from '../../src/base/syntax/json-limits.ts'
@@ -92,14 +92,14 @@ test('thousands of tags in a query are matched against thousands of an instance'
   expect((await ask(api, `GET /v1/health/service/web?${query}&tag=other`)).json).toEqual([])
 })
 
-test('what strings contain, and what follows the first value, does not count', () => {
+test('what strings contain, and what follows the first value, does not count', async () => {
   const noise = fc.array(fc.constantFrom('"', '\\', '[', '{', ',', ']', '9'), { minLength: 1, maxLength: 6 })
   const property = fc.property(noise, (characters) => {
     const json = JSON.stringify({ text: characters.join('').repeat(17_000) })
     expect(jsonExcess(Buffer.from(json + '['.repeat(200)))).toBeUndefined()
     expect(jsonExcess(Buffer.from(`[${json},${nested(200)}]`))).toContain('exceeded max depth')
   })
-  fc.assert(property, { numRuns: 30, seed: 1 })
+  await fc.assert(property, { numRuns: 30, seed: 1 })
 })
 
 test('configuration files and stored data have no such limits', () => {

@@ -1,5 +1,5 @@
 /** The small readers and writers of text: JSON, queries, paths. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { acceptsGzip } from '../../src/api/http/compression.ts'
 import { encodeRows, wholeOf } from '../../src/consul-json/encode.ts'
@@ -29,7 +29,7 @@ test('pretty JSON is that of Go: four spaces, closed empty brackets, a line end'
 
 test('indenting changes no value, whatever strings hold', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.json(), async (json) => {
+    fc.property(fc.json(), async (json) => {
       expect(JSON.parse(await indentJson(json))).toEqual(JSON.parse(json))
     }),
     { seed: 1 },
@@ -102,9 +102,9 @@ test('a number that is too long for a double is shown as it was sent', () => {
   )
 })
 
-test('no body can make the decoder throw anything but a refusal', () => {
+test('no body can make the decoder throw anything but a refusal', async () => {
   const read = object({ Name: text, TTL: duration, Inner: object({ Name: text }, { unknown: 'ignored' }) })
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.oneof(
         fc.string(),
@@ -123,8 +123,8 @@ test('no body can make the decoder throw anything but a refusal', () => {
   )
 })
 
-test('a query is read as browsers write it', () => {
-  fc.assert(
+test('a query is read as browsers write it', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.tuple(fc.string({ minLength: 1 }), fc.string())), (pairs) => {
       const query = new QueryString(new URLSearchParams(pairs).toString())
       for (const [name] of pairs) {

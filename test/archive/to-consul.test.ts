@@ -1,6 +1,6 @@
 /** Our records in the format of Consul, and back. */
 import { hash } from 'node:crypto'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { newestLevel } from '../../src/base/format-level.ts'
 import { Conversion, inConsulFormat, isConsulSnapshot } from '../../src/archive/consul/index.ts'
@@ -66,8 +66,8 @@ function survives(registry: Registry): void {
   expect(recordsOf(thereAndBack(snapshot))).toEqual(recordsOf(snapshot))
 }
 
-test('any state survives the way to Consul and back', () => {
-  fc.assert(
+test('any state survives the way to Consul and back', async () => {
+  await fc.assert(
     fc.property(fc.array(anyCommand, { maxLength: 40 }), (commands) => {
       const registry = new Registry()
       for (const command of commands) registry.write(command)

@@ -1,8 +1,8 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { TransientList, TransientMap } from '../../src/base/transient-map.ts'
 
-test('a transient map behaves like a Map, also if it changes during an iteration', () => {
+test('a transient map behaves like a Map, also if it changes during an iteration', async () => {
   const step = fc.tuple(fc.constantFrom('set', 'set', 'delete', 'next', 'iterate'), fc.nat(5))
   const property = fc.property(fc.array(step, { size: 'medium' }), (steps) => {
     const [ours, native] = [new TransientMap<number, number>(), new Map<number, number>()].map((map) => {
@@ -16,7 +16,7 @@ test('a transient map behaves like a Map, also if it changes during an iteration
     })
     expect(ours).toEqual(native)
   })
-  fc.assert(property, { seed: 1, numRuns: 50 })
+  await fc.assert(property, { seed: 1, numRuns: 50 })
 })
 
 test('an iteration over a list skips what was removed meanwhile, and reaches what was added', () => {

@@ -150,15 +150,13 @@ function withoutIndexes(record: object): object {
 function plainText(text: string, known: Known): string {
   let told = text
   for (const [own, word] of known) told = told.replaceAll(own, word)
-  return (
-    told
-      .replace(/-----BEGIN ([A-Z ]+)-----[^-]+-----END \1-----/g, '$1')
-      .replace(/^[\da-f]{2}(:[\da-f]{2}){7,}$/, 'KEY ID')
-      .replace(/^240(\.\d+){3}$/, 'VIRTUAL IP')
-      // Consul leaves out the leading zeros of a hash.
-      .replace(/^([\da-f]{14,16}|[\w+/]{43}=)$/, 'HASH')
-      .replace(/(?<=Index": )[1-9]\d*/g, 'N')
-      .replace(/[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}/g, 'UUID')
-      .replace(/\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(\.\d+)?(Z|[ \d+]+UTC)/g, 'TIME')
-  )
+  return told
+    .replace(/-----BEGIN ([A-Z ]+)-----[^-]+-----END \1-----/g, '$1')
+    .replace(/^[\da-f]{2}(:[\da-f]{2}){7,}$/, 'KEY ID')
+    .replace(/^240(\.\d+){3}$/, 'VIRTUAL IP')
+    // Consul leaves out the leading zeros of a hash.
+    .replace(/^([\da-f]{14,16}|[\w+/]{43}=)$/, 'HASH')
+    .replace(/(?<=Index": )[1-9]\d*/g, 'N')
+    .replace(/[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}/g, 'UUID')
+    .replace(/\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(\.\d+)?(Z|[ \d+]+UTC)/g, 'TIME')
 }

@@ -1,5 +1,5 @@
 /** Whatever a file says, the agent gets a configuration or reasons why there is none. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { foreignSettings } from '../../src/config/foreign-settings.ts'
 import { loadConfig } from '../../src/config/load.ts'
@@ -45,9 +45,9 @@ const value = fc.letrec((tie) => ({
   ),
 })).any
 
-test('no value of any setting makes loading a configuration crash', () => {
+test('no value of any setting makes loading a configuration crash', async () => {
   const keys = [...schema.settings.keys(), ...foreignSettings.keys()]
-  fc.assert(
+  await fc.assert(
     fc.property(fc.constantFrom(...keys), value, (key, given) => {
       const file = key.split('.').reduceRight<unknown>((inner, part) => ({ [part]: inner }), given)
       const { config, problems } = loadConfig(['-data-dir=/data', '-hcl', JSON.stringify(file)], host, schema)
@@ -57,7 +57,7 @@ test('no value of any setting makes loading a configuration crash', () => {
   )
 })
 
-test('no address template does', () => {
+test('no address template does', async () => {
   const word = fc.constantFrom(
     'GetAllInterfaces',
     'include',
@@ -79,7 +79,7 @@ test('no address template does', () => {
     '`',
     ',',
   )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(word, { maxLength: 10 }), (words) => {
       const { config, problems } = loadConfig(
         ['-data-dir=/data', `-bind={{ ${words.join(' ')} }}`],

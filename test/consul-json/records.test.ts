@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { checkBodyFields, checkDataJson, checkOf, readCheck } from '../../src/consul-json/check.ts'
 import { coordinateFields, coordinateJson, coordinateOf } from '../../src/consul-json/coordinate.ts'
@@ -73,7 +73,7 @@ const coordinates = fc.record({
 const once = { seed: 20, numRuns: 300 }
 
 describe('what was written is read as the same record, from a request and from an answer', () => {
-  function sameInBothModes<T, Body>(
+  async function sameInBothModes<T, Body>(
     records: fc.Arbitrary<T>,
     codec: {
       readonly write: (record: T) => object
@@ -81,8 +81,8 @@ describe('what was written is read as the same record, from a request and from a
       readonly of: (body: Body) => T
       readonly read: (json: unknown) => T | undefined
     },
-  ): void {
-    fc.assert(
+  ): Promise<void> {
+    await fc.assert(
       fc.property(records, (record) => {
         const json = JSON.stringify(codec.write(record))
         expect(codec.of(decodeBody(Buffer.from(json), codec.strict))).toEqual(record)
@@ -92,26 +92,26 @@ describe('what was written is read as the same record, from a request and from a
     )
   }
 
-  test('a service', () => {
+  test('a service', async () => {
     const strict = object(serviceBodyFields)
-    sameInBothModes(services, { write: serviceJson, strict, of: serviceOf, read: readService })
+    await sameInBothModes(services, { write: serviceJson, strict, of: serviceOf, read: readService })
   })
 
-  test('a check', () => {
+  test('a check', async () => {
     const strict = object(checkBodyFields)
-    sameInBothModes(checks, { write: checkDataJson, strict, of: checkOf, read: readCheck })
+    await sameInBothModes(checks, { write: checkDataJson, strict, of: checkOf, read: readCheck })
   })
 
-  test('a node', () => {
+  test('a node', async () => {
     const strict = object({ ...nodeFields, ...each(ignored, 'Datacenter', 'CreateIndex', 'ModifyIndex') })
     const write = (node: NodeData): object => nodeJson({ ...node, createIndex: 1, modifyIndex: 1 }, 'dc1')
-    sameInBothModes(nodes, { write, strict, of: nodeOf, read: readNode })
+    await sameInBothModes(nodes, { write, strict, of: nodeOf, read: readNode })
   })
 
-  test('a coordinate', () => {
+  test('a coordinate', async () => {
     const strict = object(coordinateFields)
     const read = (json: unknown) => coordinateOf(strict(json))
-    sameInBothModes(coordinates, { write: coordinateJson, strict, of: coordinateOf, read })
+    await sameInBothModes(coordinates, { write: coordinateJson, strict, of: coordinateOf, read })
   })
 })
 
@@ -133,7 +133,7 @@ test('the catalog returns services and checks as they were registered with an ag
     deregisterCriticalAfterMs: undefined,
   } as const
   await fc.assert(
-    fc.asyncProperty(services, async (service) => {
+    fc.property(services, async (service) => {
       await agent.registerService(service, [check], true)
       const node = (await ask(api, 'GET /v1/catalog/node-services/web-1')).json as { Services: unknown[] }
       const health = (await ask(api, 'GET /v1/health/node/web-1')).json as unknown[]

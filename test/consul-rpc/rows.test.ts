@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test, vi } from 'vitest'
 import { objectsIn } from '../../src/consul-rpc/subscribe/rows.ts'
 
@@ -10,13 +10,13 @@ test('free-form JSON within a row does not begin another', () => {
   expect(objectsIn(JSON.stringify(rows))).toEqual(textsOf(rows))
 })
 
-test('the rows of a list are the same whatever rows are known', () => {
+test('the rows of a list are the same whatever rows are known', async () => {
   const awkward = fc.string({ unit: fc.constantFrom('{', '}', '"', '\\', ',', 'é'), maxLength: 4 })
   const row = fc.dictionary(awkward, fc.oneof(awkward, fc.jsonValue({ maxDepth: 2 })), { maxKeys: 2 })
   const lists = fc
     .array(row, { maxLength: 12 })
     .chain((all) => fc.tuple(fc.subarray(all), fc.shuffledSubarray(all), fc.subarray(all)))
-  fc.assert(
+  await fc.assert(
     fc.property(lists, ([rows, shuffled, ordered]) => {
       for (const known of [[], shuffled, ordered]) {
         expect(objectsIn(`${JSON.stringify(rows)}\n`, textsOf(known))).toEqual(textsOf(rows))

@@ -1,7 +1,7 @@
 /** Subscriptions of Consul's agents, over a real connection. */
 import { credentials, loadPackageDefinition, Server, ServerCredentials, status } from '@grpc/grpc-js'
 import { loadSync } from '@grpc/proto-loader'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { join } from 'node:path'
 import { afterEach, expect, test } from 'vitest'
 import { silentLogger } from '../../src/base/logger.ts'
@@ -129,7 +129,7 @@ test('an agent always ends up with the instances of the service, at the index of
       })
     }
   }
-  await fc.assert(fc.asyncProperty(fc.array(step, { maxLength: 6 }), run), { seed: 3, numRuns: 40 })
+  await fc.assert(fc.property(fc.array(step, { maxLength: 6 }), run), { seed: 3, numRuns: 40 })
 })
 
 test('the changes of one log entry arrive in one batch, with the index that callers mix with other queries', async () => {

@@ -1,5 +1,5 @@
 /** Answers of a server to various names. `test/interop` compares them with Consul. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { failure } from '../../src/base/failure.ts'
 import type { Directory } from '../../src/dns/directory/directory.ts'
@@ -249,8 +249,8 @@ describe('with allow_stale off', () => {
 describe('any packet', () => {
   const { responder } = dnsWorld()
 
-  test('gets no reply longer than a header unless it is a query', () => {
-    fc.assert(
+  test('gets no reply longer than a header unless it is a query', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 600 }), (bytes) => {
         const reply = responder.answer(Buffer.from(bytes), false)
         expect(
@@ -261,9 +261,9 @@ describe('any packet', () => {
     )
   })
 
-  test('that is a query with one changed byte gets a reply or none', () => {
+  test('that is a query with one changed byte gets a reply or none', async () => {
     const question = encodeQuestion({ ...web, ednsBytes: 1_232, subnet: { address: '10.1.2.0', bits: 24 } })
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(question.length - 1), fc.nat(255), fc.nat(question.length), (at, octet, length) => {
         const packet = Buffer.from(question.subarray(0, length))
         if (at < length) packet[at] = octet

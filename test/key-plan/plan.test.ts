@@ -1,5 +1,5 @@
 /** What the commands' tests do not reach: sizes of batches, steps, expiry, and verdicts over minutes. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { maskedOutput } from '../../src/base/rules/protected-status.ts'
 import { apply, type KeyRequest } from '../../src/key-plan/apply.ts'
@@ -9,7 +9,7 @@ import { invert, plan, type Edit } from '../../src/key-plan/plan.ts'
 import { search } from '../../src/key-plan/search.ts'
 import { isHealthy, observe, verdict, watch } from '../../src/key-plan/verdict.ts'
 
-test('every transaction is within the limits of servers, also as a trial', () => {
+test('every transaction is within the limits of servers, also as a trial', async () => {
   const property = fc.property(
     fc.integer({ min: 100, max: 260 }),
     fc.nat(8_000),
@@ -35,7 +35,7 @@ test('every transaction is within the limits of servers, also as a trial', () =>
       }
     },
   )
-  fc.assert(property, { seed: 1, numRuns: 15 })
+  await fc.assert(property, { seed: 1, numRuns: 15 })
 })
 
 test('planning and searching can pause after each key', () => {

@@ -1,6 +1,6 @@
 /** The patterns of `-exclude`. */
 import { spawnSync } from 'node:child_process'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { excluderOf, matcherOf } from '../../src/cli/kv/globs.ts'
 import { PatternError, shellPattern } from '../../src/key-plan/shell-pattern.ts'
@@ -65,8 +65,8 @@ test.each([
   expect(() => excluderOf([glob])).toThrow(`Invalid pattern "${glob}" in -exclude; `)
 })
 
-const joined = (parts: readonly string[], numRuns: number, maxLength: number, separator = ''): string[] => {
-  const lists = fc.sample(fc.array(fc.constantFrom(...parts), { minLength: 1, maxLength }), {
+const joined = async (parts: readonly string[], numRuns: number, maxLength: number, separator = '') => {
+  const lists = await fc.sample(fc.array(fc.constantFrom(...parts), { minLength: 1, maxLength }), {
     seed: 1,
     numRuns,
   })
@@ -74,8 +74,8 @@ const joined = (parts: readonly string[], numRuns: number, maxLength: number, se
 }
 
 test('depth, folders, dots and ** mean the same in all flags', async () => {
-  const names = joined(['a', 'b', '.a', 'a.md'], 60, 4, '/')
-  for (const path of joined(['a', 'b', '*', '**', '*.md', '?a'], 100, 3, '/')) {
+  const names = await joined(['a', 'b', '.a', 'a.md'], 60, 4, '/')
+  for (const path of await joined(['a', 'b', '*', '**', '*.md', '?a'], 100, 3, '/')) {
     for (const glob of [path, `/${path}`, `${path}/`])
       expect(names.filter(excluderOf([glob])), glob).toEqual(names.filter(await matcherOf('expand', [glob])))
   }
@@ -92,19 +92,21 @@ function isAccepted(pattern: string): boolean {
   }
 }
 
-test.runIf(hasBash)('a segment matches the names that it matches in bash, or is refused', () => {
+test.runIf(hasBash)('a segment matches the names that it matches in bash, or is refused', async () => {
   const characters = 'abB12é.-!^[]{}(), +\\*?'.split('')
-  const names = [...characters, ...joined(characters, 50, 3), ...joined(['a', 'b', '1', '0'], 30, 3)]
+  const names = [
+    ...characters,
+    ...(await joined(characters, 50, 3)),
+    ...(await joined(['a', 'b', '1', '0'], 30, 3)),
+  ]
   const count = isFull ? 10_000 : 300
-  const sets = joined(
-    [...'abB1é-!^].*'.split(''), 'a-b', '[:digit:]', '[:alpha:]', '[:lower:]'],
-    count,
-    4,
+  const sets = (
+    await joined([...'abB1é-!^].*'.split(''), 'a-b', '[:digit:]', '[:alpha:]', '[:lower:]'], count, 4)
   ).map((set) => `[${set}]`)
-  const braces = joined(['a', '1', '01', '..', ',', ',', '{', '}', '*', '[,]', '{b,}'], count, 5).map(
+  const braces = (await joined(['a', '1', '01', '..', ',', ',', '{', '}', '*', '[,]', '{b,}'], count, 5)).map(
     (list) => `{${list}}`,
   )
-  const others = joined([...characters, '*', '?', '[!a]', '{a,b}', '{1..11}'], count, 4)
+  const others = await joined([...characters, '*', '?', '[!a]', '{a,b}', '{1..11}'], count, 4)
   const patterns = [...sets, ...braces, ...others].filter(isAccepted)
   // Only braces are left for the shell to expand. An escaped character keeps its backslash.
   const wordOf = (pattern: string): string => pattern.replaceAll(/\\.|[^\w{},.]/gu, "'$&'")

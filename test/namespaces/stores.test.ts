@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { namespacesMax } from '../../src/base/rules/namespace.ts'
 import { encodeEnvelope } from '../../src/state/namespaces/envelope.ts'
@@ -32,7 +32,7 @@ test('the layouts of envelopes and sections never change', () => {
   expect(sectionFrame('dev').toString('hex')).toBe('1000000003646576')
 })
 
-test('commands in one namespace change no answer or index in another, and wake nobody there', () => {
+test('commands in one namespace change no answer or index in another, and wake nobody there', async () => {
   const property = fc.property(fc.array(anyCommand, { minLength: 20, maxLength: 40 }), (commands) => {
     const log = filled()
     const decoys = ['default', 'prod']
@@ -48,7 +48,7 @@ test('commands in one namespace change no answer or index in another, and wake n
     for (const command of commands) log.write('dev', command)
     expect(look()).toEqual(before)
   })
-  fc.assert(property, { seed: 1, numRuns: 20 })
+  await fc.assert(property, { seed: 1, numRuns: 20 })
 })
 
 test('a namespace sorts by the coordinates of default, also from a node that it lacks', () => {

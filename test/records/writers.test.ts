@@ -1,7 +1,7 @@
 /** Code that is written by hand must agree with the declared records. The samples follow from those, with any new field. */
 import { fileURLToPath } from 'node:url'
 import { loadSync, type MessageTypeDefinition } from '@grpc/proto-loader'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { mapFields } from '../../src/base/msgpack/value.ts'
 import { exactText, parseExact } from '../../src/base/syntax/exact-json.ts'
@@ -56,8 +56,8 @@ const samples = fc.record({
 })
 type Sample = typeof samples extends fc.Arbitrary<infer T> ? T : never
 
-function forAll(rule: (sample: Sample) => void): void {
-  fc.assert(fc.property(samples, rule), { seed: 32, numRuns: 300 })
+async function forAll(rule: (sample: Sample) => void): Promise<void> {
+  await fc.assert(fc.property(samples, rule), { seed: 32, numRuns: 300 })
 }
 
 function instanceOf(sample: Sample) {
@@ -75,8 +75,8 @@ function instanceOf(sample: Sample) {
 
 const noMesh = { Proxy: { Mode: '', MeshGateway: {}, Expose: {} }, Connect: {} }
 
-test('the hand-written JSON of keys and health is that of the records', () => {
-  forAll((sample) => {
+test('the hand-written JSON of keys and health is that of the records', async () => {
+  await forAll((sample) => {
     const each = instanceOf(sample)
     const Check = { ...check.toJson(each.check), ExposedPort: 0 }
     expect(parseExact(kvText(sample.key))).toEqual(sent(key.toJson(sample.key)))
@@ -98,8 +98,8 @@ function filled(json: Json): Json {
   return sent(Object.fromEntries(Object.entries(json).filter(([, value]) => isFilled(value))))
 }
 
-test('the catalog and the agent show every field of a service', () => {
-  forAll((sample) => {
+test('the catalog and the agent show every field of a service', async () => {
+  await forAll((sample) => {
     const each = instanceOf(sample)
     const { CreateIndex, ModifyIndex, ...own } = service.toJson(each.service)
     // Within `Proxy`, agents omit other empty fields than the catalog.
@@ -122,8 +122,8 @@ function withoutOptional<T extends object>(data: T, fields: Fields): T {
   return Object.fromEntries(Object.entries(data).filter(([name]) => !fields[name]?.isOptional)) as T
 }
 
-test('a registration is a row unless it has an optional field, and the row keeps all keys in their order', () => {
-  forAll((sample) => {
+test('a registration is a row unless it has an optional field, and the row keeps all keys in their order', async () => {
+  await forAll((sample) => {
     const whole = {
       type: 'register',
       node: sample.node,
@@ -143,8 +143,8 @@ test('a registration is a row unless it has an optional field, and the row keeps
   })
 })
 
-test('every optional field of a service counts towards the size of the registry', () => {
-  forAll((sample) => {
+test('every optional field of a service counts towards the size of the registry', async () => {
+  await forAll((sample) => {
     const usual = withoutOptional(sample.service, serviceFields)
     for (const [name, value] of Object.entries(sample.service).filter(([name]) => !(name in usual))) {
       expect(serviceBytes({ ...usual, [name]: value }, 'n'), name).toBeGreaterThan(serviceBytes(usual, 'n'))

@@ -1,5 +1,5 @@
 /** The commands of format level 4 for `record-log.ts`: stories of protection, and random commands about the same few names. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { changeEntries } from '../../src/features/mesh/writes/apply.ts'
 import { intentionSource } from '../../src/features/mesh/entries/kinds/service-intentions.ts'
 import { changeOf, messageKey } from '../../src/features/notifications/records.ts'

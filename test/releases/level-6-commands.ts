@@ -1,5 +1,5 @@
 /** The commands and fields of format level 6 for `record-log.ts`, about the names of the earlier levels. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { definitionOf, planExpiry } from '../../src/features/cluster-services/expired-instances.ts'
 import { expiredTable, planForgetting } from '../../src/features/cluster-services/expired-table.ts'
 import type { View } from '../../src/features/cluster-services/tables.ts'

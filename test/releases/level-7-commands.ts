@@ -1,5 +1,5 @@
 /** The fields of format level 7 for `record-log.ts`. The level has no new command. */
-import type fc from 'fast-check'
+import type * as fc from 'fast-check'
 import { failureOf } from '../../src/features/notifications/records.ts'
 import type { Command } from '../../src/state/index.ts'
 import { aCheck, aNode, aService } from '../state/builders.ts'

@@ -7,7 +7,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { version } from '../../src/base/version.ts'
 import { endPause } from '../../src/features/mesh/mesh-gateways/pause.ts'
 import { Stores } from '../../src/state/namespaces/stores.ts'
@@ -38,11 +38,11 @@ import {
 } from './level-10-commands.ts'
 import { replay, type RecordedLog } from './replay.ts'
 
-const sample = <T>(arbitrary: fc.Arbitrary<T>, seed: number, numRuns: number): T[] =>
-  fc.sample(arbitrary, { seed, numRuns, unbiased: true })
+const sample = <T>(arbitrary: fc.Arbitrary<T>, seed: number, numRuns: number): Promise<T[]> =>
+  fc.sample(fc.noBias(arbitrary), { seed, numRuns })
 
 /** A query with every field, which ends with its session in one of three ways. */
-function boundQuery(round: number): readonly Command[] {
+async function boundQuery(round: number): Promise<readonly Command[]> {
   const [node, session] = [aNode({ name: 'bound' }), aSession({ node: 'bound', nodeChecks: [] })]
   const failover = { nearestN: 2, datacenters: ['dc2'], targets: round % 2 ? ['dc3'] : [] }
   const lists = { ignoreCheckIds: ['c1'], tags: ['!v1'], nodeMeta: { a: 'b' }, serviceMeta: {} }
@@ -66,7 +66,7 @@ function boundQuery(round: number): readonly Command[] {
       })
       return { type: 'set-prepared-query', id: `${at}`.repeat(36), isNew: true, query }
     }),
-    ...sample(anyAccessChange, round, 25),
+    ...(await sample(anyAccessChange, round, 25)),
     endings[round % endings.length] as Command,
   ]
 }
@@ -103,30 +103,30 @@ const plan: readonly Step[] = [
   { type: 'set-autopilot', settings: anAutopilot(), cas: 0 },
   { type: 'raise-format-level', level: 4 },
   ...historyLimits,
-  ...sample(mixed(anyLevel4Command), 1, 150),
+  ...(await sample(mixed(anyLevel4Command), 1, 150)),
   pausedMode,
   { type: 'raise-format-level', level: 5 },
   // Until the leader converts them, services keep the protection of level 4.
-  ...sample(anyLevel4Command, 2, 50),
+  ...(await sample(anyLevel4Command, 2, 50)),
   endPause,
-  ...sample(mixed(anyLevel5Command), 3, 150),
+  ...(await sample(mixed(anyLevel5Command), 3, 150)),
   { type: 'raise-format-level', level: 6 },
   { type: 'limit-health-history', bytesMax: 16_384 },
-  ...sample(mixed(anyLevel6Command), 6, 150),
+  ...(await sample(mixed(anyLevel6Command), 6, 150)),
   { type: 'raise-format-level', level: 7 },
   { type: 'limit-health-history', bytesMax: 16_384 },
   ...hiddenTagStory,
-  ...sample(mixed(anyLevel7Command), 7, 150),
+  ...(await sample(mixed(anyLevel7Command), 7, 150)),
   { type: 'raise-format-level', level: 8 },
   ...stories,
-  ...boundQuery(4),
-  ...sample(mixed(anyLevel7Command), 4, 500),
+  ...(await boundQuery(4)),
+  ...(await sample(mixed(anyLevel7Command), 4, 500)),
   ...creationStory,
   ...within('dev', [...historyLimits, ...stories]),
-  ...within('prod', sample(anyCommand, 8, 100)),
+  ...within('prod', await sample(anyCommand, 8, 100)),
   ...deletionStory,
-  ...within('dev', sample(anyCommand, 9, 100)),
-  ...boundQuery(5),
+  ...within('dev', await sample(anyCommand, 9, 100)),
+  ...(await boundQuery(5)),
   { type: 'raise-format-level', level: 9 },
   hostAlert,
   ...productionStory,
@@ -142,7 +142,7 @@ const plan: readonly Step[] = [
   ...curvesStory,
   ...peerSilenceStory,
   // The replay restores a snapshot with these records, and then goes on.
-  ...sample(mixed(anyLevel7Command), 10, 200),
+  ...(await sample(mixed(anyLevel7Command), 10, 200)),
   ...peeringStory,
   ...hashedAddressStory,
 ]

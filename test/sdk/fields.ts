@@ -1,6 +1,6 @@
 /** Compares the types that the SDK's methods return with the responses in the API description. */
 import { join } from 'node:path'
-import { SignatureKind, SymbolFlags, TypeFlags, type Checker, type Type } from 'typescript/unstable/sync'
+import { SignatureKind, SymbolFlags, TypeFlags, type Checker, type Type } from 'typescript/sync'
 import { nameOf, namesIn, partsOf, resolved, type Schema } from '../../scripts/api/schema.ts'
 import { withProject } from '../support/compiler.ts'
 

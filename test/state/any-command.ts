@@ -1,5 +1,5 @@
 /** Random log entries about a few names, so that they often affect the same records. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import type { Command, Operation } from '../../src/state/index.ts'
 import {
   aCheck,

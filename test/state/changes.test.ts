@@ -1,5 +1,5 @@
 /** An answer, updated with every later change, equals the next answer. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { type StateStore, type Followed, type KvRecord, type ServiceInstance } from '../../src/state/index.ts'
 import { anyCommand } from './any-command.ts'
@@ -62,8 +62,8 @@ function compare(store: StateStore, { keys, key, instances, services }: ReturnTy
   expect(services.rows).toEqual(store.services().run().value)
 }
 
-test('the changes since an answer lead to the next answer, however often they are read', () => {
-  fc.assert(
+test('the changes since an answer lead to the next answer, however often they are read', async () => {
+  await fc.assert(
     fc.property(fc.array(anyCommand, { maxLength: 40 }), fc.integer({ min: 1, max: 9 }), (commands, pace) => {
       const store = newStore()
       const mirrors = mirrorsOf(store)

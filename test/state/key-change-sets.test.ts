@@ -1,5 +1,5 @@
 /** Whether the kept versions contain all of a change. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { runSteps } from '../../src/base/steps.ts'
 import type { Operation, StateStore } from '../../src/state/index.ts'
@@ -66,7 +66,7 @@ async function find(store: StateStore, index: number) {
 
 test('a complete change agrees with an unbounded log, under eviction and restores, and on every server', async () => {
   const seen = { complete: 0, cut: 0 }
-  const property = fc.asyncProperty(
+  const property = fc.property(
     anyLimits,
     fc.array(step, { minLength: 5, maxLength: 25 }),
     async (limits, steps) => {

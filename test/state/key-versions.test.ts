@@ -1,7 +1,7 @@
 /** The latest versions of keys, for people who want an earlier one back. */
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { type StateStore, type Command, type Operation } from '../../src/state/index.ts'
 import { anyCommand, keys } from './any-command.ts'
@@ -221,7 +221,7 @@ test('removed versions of a large value do not stay in memory', () => {
 
 const bytesOf = (store: StateStore): Buffer => Buffer.concat([...store.snapshot()])
 
-test('a restored server has the same versions, and keeps the same ones later', () => {
+test('a restored server has the same versions, and keeps the same ones later', async () => {
   const purge = fc.record({
     type: fc.constant('kv-purge' as const),
     key: fc.constantFrom(...keys),
@@ -247,5 +247,5 @@ test('a restored server has the same versions, and keeps the same ones later', (
     }
     expect(bytesOf(restored).equals(bytesOf(store))).toBe(true)
   })
-  fc.assert(property, { seed: Number(process.env['STATE_SEED'] ?? 1), numRuns: 100 })
+  await fc.assert(property, { seed: Number(process.env['STATE_SEED'] ?? 1), numRuns: 100 })
 })

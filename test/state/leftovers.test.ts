@@ -1,5 +1,5 @@
 /** What a state remembers of deleted records. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { readSnapshot, type StateStore, type Command } from '../../src/state/index.ts'
 import { anyCommand, queryIds } from './any-command.ts'
@@ -15,7 +15,7 @@ function leftIn(store: StateStore): string[] {
   return left
 }
 
-test('after everything was deleted and reaped, no trace of it remains, whatever happened before', () => {
+test('after everything was deleted and reaped, no trace of it remains, whatever happened before', async () => {
   const ending: Command[] = [
     ...['one', 'two'].map((node): Command => ({ type: 'deregister', node, serviceId: '', checkId: '' })),
     ...queryIds.map((id): Command => ({ type: 'set-prepared-query', id, isNew: false, query: undefined })),
@@ -24,7 +24,7 @@ test('after everything was deleted and reaped, no trace of it remains, whatever 
     { type: 'reap-tombstones', upTo: 1_000, atMost: 10_000 },
   ]
   const seed = Number(process.env['STATE_SEED'] ?? 1)
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(anyCommand, { maxLength: 40 }), (log) => {
       const store = newStore()
       let index = 1

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import {
   decodeCommand,
@@ -191,20 +191,20 @@ function plain(_key: string, part: unknown): unknown {
 test(
   'for every log: answers are right, an index moves exactly when what it stands for changes, only then is ' +
     'someone woken, nothing goes back, and replicas have equal hashes',
-  () => {
+  async () => {
     // The seed is fixed, so that results are reproducible. After changing the rules, try others.
     const seed = Number(process.env['STATE_SEED'] ?? 1)
-    fc.assert(fc.property(fc.array(anyCommand, { maxLength: 40 }), replay), {
+    await fc.assert(fc.property(fc.array(anyCommand, { maxLength: 40 }), replay), {
       seed,
       numRuns: isFull ? 60 : 20,
     })
   },
 )
 
-test('thousands of entries have the results of the model, and so have all queries in between', () => {
+test('thousands of entries have the results of the model, and so have all queries in between', async () => {
   const seed = Number(process.env['STATE_SEED'] ?? 1)
   const random = seededRandom(seed)
-  const commands = fc.sample(anyCommand, { seed, numRuns: 4_000 })
+  const commands = await fc.sample(anyCommand, { seed, numRuns: 4_000 })
   // Many short logs, because commands refer to small indexes.
   for (let log = 0; log < (isFull ? 2_500 : 750); log++) {
     const store = newStore()

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { readSnapshot, type ListedRecord, type StateStore } from '../../src/state/index.ts'
 import { BlockReader, BlockWriter } from '../../src/state/snapshot/blocks.ts'
@@ -67,8 +67,8 @@ const anyFrame = fc.tuple(
   fc.oneof({ weight: 8, arbitrary: anyRecord }, fc.array(anyValue)),
 )
 
-test('blocks return any records as single frames do, with the order of their fields', () => {
-  fc.assert(
+test('blocks return any records as single frames do, with the order of their fields', async () => {
+  await fc.assert(
     fc.property(fc.array(anyFrame, { maxLength: 60, size: 'max' }), (frames) => {
       const records = recordsIn(inBlocks(frames))
       expect(records).toEqual(framesIn(encoded(frames)))
@@ -101,9 +101,9 @@ test('a field with the name __proto__ is only a field', () => {
   ])
 })
 
-test('a state at level 5 restores to the same records, hash and bytes, and goes on alike', () => {
+test('a state at level 5 restores to the same records, hash and bytes, and goes on alike', async () => {
   const anyLog = fc.array(anyCommand, { maxLength: 60 })
-  fc.assert(
+  await fc.assert(
     fc.property(anyLog, anyLog, (log, more) => {
       const [world, twin, plain] = [worldOf(0), worldOf(0), worldOf(0)]
       for (const each of [world, twin, plain]) each.write(...log)

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { floorLevel } from '../../src/base/format-level.ts'
 import { type StateStore, type Command, type Query } from '../../src/state/index.ts'
@@ -62,8 +62,8 @@ function questions(store: StateStore): Query<unknown>[] {
 
 const answers = (store: StateStore): unknown[] => questions(store).map((query) => query.run())
 
-test('a restored state gives the same answers, indexes, hash and snapshot, and behaves the same afterwards', () => {
-  fc.assert(
+test('a restored state gives the same answers, indexes, hash and snapshot, and behaves the same afterwards', async () => {
+  await fc.assert(
     fc.property(anyLog, anyLog, anyLog, (log, more, other) => {
       const store = stateAfter(log)
       const restored = stateAfter(other)
@@ -81,8 +81,8 @@ test('a restored state gives the same answers, indexes, hash and snapshot, and b
   )
 })
 
-test('a snapshot contains the state as of the call, whatever is written while it is read', () => {
-  fc.assert(
+test('a snapshot contains the state as of the call, whatever is written while it is read', async () => {
+  await fc.assert(
     fc.property(anyLog, anyLog, (log, more) => {
       const store = stateAfter(log)
       const before = bytesOf(store)
@@ -176,8 +176,8 @@ test('chunks are short, even for a value of a megabyte', () => {
   expect(bytesOf(store).equals(Buffer.concat(chunks))).toBe(true)
 })
 
-test('a snapshot of a cluster with a longer log keeps its indexes, and later writes get higher ones', () => {
-  fc.assert(
+test('a snapshot of a cluster with a longer log keeps its indexes, and later writes get higher ones', async () => {
+  await fc.assert(
     fc.property(anyLog, anyLog, fc.integer({ min: 3, max: 70 }), (log, more, position) => {
       const raise = { type: 'raise-format-level', level: floorLevel } as const
       const theirs = stateAfter([raise, { type: 'set-metadata', key: 'cluster-id', value: 'theirs' }, ...log])

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type {
   Check,
@@ -338,7 +338,7 @@ test('a denial begins when the intention that allowed the call is deleted', () =
   expect(incidents[0]?.since).toBe(7 * 60_000)
 })
 
-test('every failure is in exactly one incident, and every failing call in at least one', () => {
+test('every failure is in exactly one incident, and every failing call in at least one', async () => {
   const service = fc.constantFrom(...Object.keys(homes))
   const host = fc.constantFrom(...hostNames)
   const scenes = fc.record({
@@ -346,7 +346,7 @@ test('every failure is in exactly one incident, and every failing call in at lea
     hosts: fc.dictionary(service, host),
     calls: fc.array(fc.tuple(service, fc.constantFrom('>', '!'), service).map((parts) => parts.join(''))),
   })
-  fc.assert(
+  await fc.assert(
     fc.property(scenes, (scene) => {
       const { failures, incidents } = analyse(scene)
       const shown = incidents.flatMap((each) => [failureOf(each) ?? [], each.victims].flat())

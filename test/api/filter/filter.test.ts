@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { serviceNodeFields } from '../../../src/api/filter/fields.ts'
 import { steppedUnitsMax } from '../../../src/base/budget.ts'
@@ -180,7 +180,7 @@ test('no expression hangs or breaks us, however long or deep', () => {
   expect(evil.keep({ Node: 'x'.repeat(4_096) })).toBe(false)
 })
 
-test('any text is a filter or a sentence', () => {
+test('any text is a filter or a sentence', async () => {
   const pieces = [
     'Node',
     'ServiceTags',
@@ -215,7 +215,7 @@ test('any text is a filter or a sentence', () => {
   const text = fc.array(fc.oneof(fc.constantFrom(...pieces, ...words), fc.string({ unit: 'binary' })), {
     maxLength: 30,
   })
-  fc.assert(
+  await fc.assert(
     fc.property(text, (parts) => {
       const said = parts.join(parts.length % 2 === 0 ? ' ' : '').toWellFormed()
       if (outcome(said) === 'accepted') expect(typeof filter(said).keep(row)).toBe('boolean')

@@ -1,10 +1,10 @@
 import { isIP } from 'node:net'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { formatIp, parseIp, plainHost } from '../../../src/base/net/ip.ts'
 
-test('every notation of an address gives the same bytes', () => {
-  fc.assert(
+test('every notation of an address gives the same bytes', async () => {
+  await fc.assert(
     fc.property(fc.oneof(fc.ipV4(), fc.ipV6()), (address) => {
       expect(parseIp(address)?.length).toBe(isIP(plainHost(address)) === 4 ? 4 : 16)
     }),
@@ -41,8 +41,8 @@ test.each([
   expect(parseIp(text)).toBeUndefined()
 })
 
-test('an address is written in its shortest form, as in URLs', () => {
-  fc.assert(
+test('an address is written in its shortest form, as in URLs', async () => {
+  await fc.assert(
     fc.property(fc.oneof(fc.ipV4(), fc.ipV6()), (address) => {
       const text = formatIp(parseIp(address) as Buffer)
       const host = address.includes(':') ? `[${address}]` : address

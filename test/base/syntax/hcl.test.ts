@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { parseHcl } from '../../../src/base/syntax/hcl.ts'
 
@@ -79,7 +79,7 @@ test.each([
   expect(() => parseHcl(text)).toThrow(/^(?!.*s3cret)/)
 })
 
-test('any text is parsed or rejected with a syntax error', () => {
+test('any text is parsed or rejected with a syntax error', async () => {
   const pieces = fc.constantFrom(
     'a',
     '"',
@@ -107,7 +107,7 @@ test('any text is parsed or rejected with a syntax error', () => {
     'é',
     '\0',
   )
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.oneof(
         fc.string({ unit: 'binary' }),
@@ -125,7 +125,7 @@ test('any text is parsed or rejected with a syntax error', () => {
   )
 })
 
-test('formatted HCL is parsed to the same value', () => {
+test('formatted HCL is parsed to the same value', async () => {
   const value = fc.letrec((tie) => ({
     value: fc.oneof(
       fc.boolean(),
@@ -147,7 +147,7 @@ test('formatted HCL is parsed to the same value', () => {
     Object.entries(json)
       .map(([key, each]) => `${quote(key)} = ${write(each)}`)
       .join('\n')
-  fc.assert(
+  await fc.assert(
     fc.property(value, (json) => {
       expect(parseHcl(entries(json as object))).toEqual(json)
     }),

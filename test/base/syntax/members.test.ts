@@ -1,9 +1,9 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { buildJson, parseMerging, withoutTrailingCommas } from '../../../src/base/syntax/members.ts'
 
-test('any JSON is read as JSON.parse reads it', () => {
-  fc.assert(
+test('any JSON is read as JSON.parse reads it', async () => {
+  await fc.assert(
     fc.property(fc.jsonValue(), fc.constantFrom(0, 1), (value, indent) => {
       const json = JSON.stringify(value, undefined, indent)
       fc.pre(!/\d{16}/.test(json))

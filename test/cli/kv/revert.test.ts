@@ -1,5 +1,5 @@
 /** `kv changes`, `kv revert` and their route. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { textReply } from '../../../src/api/replies.ts'
 import { isFull } from '../../support/full.ts'
@@ -14,29 +14,24 @@ test('a second sync writes nothing, and the printed undo restores every byte and
   const names = fc.constantFrom('a', 'b c', 'd/e', 'd/ü', '名?#%')
   const files = fc.dictionary(names, value, { minKeys: 1 })
   const snapshot = async (): Promise<string> => (await world.kv('export')).stdout
-  const property = fc.asyncProperty(
-    files,
-    files,
-    fc.bigInt(0n, 2n ** 64n - 1n),
-    async (stored, wanted, flags) => {
-      await world.ask('DELETE /v1/kv/p/?recurse')
-      for (const [name, bytes] of Object.entries(stored))
-        await world.ask(`PUT /v1/kv/p/${encodeURIComponent(name)}?flags=${flags}`, Buffer.from(bytes))
-      const [before, start] = [await snapshot(), world.registry.index]
-      const { stdout } = await world.from('sync -prune -max-deletes=5', wanted)
-      const written = world.registry.state
-        .kvList('p/')
-        .run()
-        .value.map((each) => [each.key.slice(2), [...(each.value ?? [])]])
-      expect(Object.fromEntries(written)).toEqual(
-        Object.fromEntries(Object.entries(wanted).map(([name, bytes]) => [name, [...bytes]])),
-      )
-      const { index } = world.registry
-      expect([(await world.from('sync -prune', wanted)).code, world.registry.index]).toEqual([0, index])
-      if (index > start) expect((await world.kv(undoIn(stdout))).code).toBe(0)
-      expect(await snapshot()).toBe(before)
-    },
-  )
+  const property = fc.property(files, files, fc.bigInt(0n, 2n ** 64n - 1n), async (stored, wanted, flags) => {
+    await world.ask('DELETE /v1/kv/p/?recurse')
+    for (const [name, bytes] of Object.entries(stored))
+      await world.ask(`PUT /v1/kv/p/${encodeURIComponent(name)}?flags=${flags}`, Buffer.from(bytes))
+    const [before, start] = [await snapshot(), world.registry.index]
+    const { stdout } = await world.from('sync -prune -max-deletes=5', wanted)
+    const written = world.registry.state
+      .kvList('p/')
+      .run()
+      .value.map((each) => [each.key.slice(2), [...(each.value ?? [])]])
+    expect(Object.fromEntries(written)).toEqual(
+      Object.fromEntries(Object.entries(wanted).map(([name, bytes]) => [name, [...bytes]])),
+    )
+    const { index } = world.registry
+    expect([(await world.from('sync -prune', wanted)).code, world.registry.index]).toEqual([0, index])
+    if (index > start) expect((await world.kv(undoIn(stdout))).code).toBe(0)
+    expect(await snapshot()).toBe(before)
+  })
   await fc.assert(property, { seed: 1, numRuns: isFull ? 400 : 20 })
 })
 

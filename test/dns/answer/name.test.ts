@@ -1,12 +1,12 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { encodeName, endOfWholeName, inLowerCase, skipName, splitName } from '../../../src/dns/answer/name.ts'
 
 const label = fc.stringMatching(/^[a-z0-9_-]{1,63}$/)
 const labels = fc.array(label, { minLength: 1, maxLength: 3 })
 
-test('an encoded name decodes to the same labels', () => {
-  fc.assert(
+test('an encoded name decodes to the same labels', async () => {
+  await fc.assert(
     fc.property(labels, (given) => {
       const wire = encodeName(given.join('.')) as Buffer
       expect(splitName(wire.toString('latin1', 0, wire.length - 1))).toEqual(given)
@@ -44,8 +44,8 @@ test('bytes of multi-byte characters are not converted to lower case', () => {
   )
 })
 
-test('no bytes make the decoder read outside the message', () => {
-  fc.assert(
+test('no bytes make the decoder read outside the message', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 300 }), fc.nat(310), (bytes, at) => {
       const packet = Buffer.from(bytes)
       for (const end of [endOfWholeName(packet, at), skipName(packet, at)]) {

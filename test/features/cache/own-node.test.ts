@@ -1,5 +1,5 @@
 /** Without servers, the registrations of the agent replace what the cache has about its node. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { emptyProxy } from '../../../src/records/proxy.ts'
 import { aNode, aService } from '../../state/builders.ts'
@@ -91,7 +91,7 @@ describe('every read equals that of a server which has the registrations', () =>
     withoutStamps(reply).replaceAll(/,"(Service)?TaggedAddresses":\{"consul-virtual":\{[^}]*\}\}/g, '')
 
   test('after any changes, and with any overrides', async () => {
-    const property = fc.asyncProperty(overrides, steps, steps, async (set, before, during) => {
+    const property = fc.property(overrides, steps, steps, async (set, before, during) => {
       const { host, agent, server, cutOff } = await started()
       const readAll = () => Promise.all(targets.map((target) => host.get(target)))
       for (const fields of set) await agent.override(fields)

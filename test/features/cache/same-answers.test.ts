@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { diff, patch } from '../../../src/features/cache/edits.ts'
 import type { Command } from '../../../src/state/index.ts'
@@ -10,7 +10,7 @@ import { TestHost, type Answered } from './world.ts'
 
 const seed = 33
 
-test('edits turn any list into any other, and contain only its new rows', () => {
+test('edits turn any list into any other, and contain only its new rows', async () => {
   const lists = fc.uniqueArray(fc.nat(12))
   const property = fc.property(lists, lists, (before, after) => {
     const edits = diff(before, after)
@@ -18,7 +18,7 @@ test('edits turn any list into any other, and contain only its new rows', () => 
     const sent = edits.flatMap((edit) => ('row' in edit ? [edit.row] : []))
     expect(sent).toEqual(after.filter((row) => !before.includes(row)))
   })
-  fc.assert(property, { seed, numRuns: isFull ? 500 : 150 })
+  await fc.assert(property, { seed, numRuns: isFull ? 500 : 150 })
 })
 
 test('edits that do not fit the list are refused', () => {
@@ -115,7 +115,7 @@ test.each(['without access control', 'with a token', 'anonymous'])(
       minLength: 3,
       maxLength: 4,
     })
-    const property = fc.asyncProperty(rounds, fc.constantFrom(...policies), async (steps, rules) => {
+    const property = fc.property(rounds, fc.constantFrom(...policies), async (steps, rules) => {
       const { access, set } = tokens({ [secret]: rules })
       const host = new TestHost(mode === 'without access control' ? {} : { access })
       const { registry } = host.reached

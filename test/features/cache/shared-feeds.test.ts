@@ -1,5 +1,5 @@
 /** Tokens that read the same share a feed, and still get exactly what each may see. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { Authorizers } from '../../../src/access/authorizers.ts'
 import { readPolicy } from '../../../src/access/read-policy.ts'
@@ -58,7 +58,7 @@ const anyRule = (resources: readonly string[], names: readonly string[]): fc.Arb
 
 test.each(['allow', 'deny'] as const)(
   'tokens have one reader ID exactly if they read the same names: default policy %s',
-  (defaultPolicy) => {
+  async (defaultPolicy) => {
     const inRules = ['', 'a', 'aa', 'ab']
     // A name below each prefix that no rule mentions.
     const names = inRules.flatMap((name) => [name, `${name}z`])
@@ -76,7 +76,7 @@ test.each(['allow', 'deny'] as const)(
       })
       expect(one?.id === other?.id).toBe(one?.reads === other?.reads)
     })
-    fc.assert(property, { seed, numRuns: isFull ? 10_000 : 1_000 })
+    await fc.assert(property, { seed, numRuns: isFull ? 10_000 : 1_000 })
   },
 )
 
@@ -136,50 +136,46 @@ test.each(['enforced', 'trial'])(
   'each token gets from its feeds what a server answers it, also after policies change: %s',
   async (mode) => {
     const rounds = fc.array(fc.array(anyStep, { minLength: 2, maxLength: 6 }), { minLength: 3, maxLength: 3 })
-    const property = fc.asyncProperty(
-      fc.tuple(anyPolicy, anyPolicy, anyPolicy),
-      rounds,
-      async (first, steps) => {
-        const { access, set } = tokens(
-          Object.fromEntries(secrets.map((secret, at) => [secret, first[at] as string])),
-        )
-        const host = new TestHost({
-          access: mode === 'trial' ? inTrial(access, new Usage(() => {})) : access,
-        })
-        const server = host.reached
-        for (const node of nodes) server.register('web', node)
-        for (const key of keys) server.setKey(key, '')
-        // Keys enter the cache when they are asked for again.
-        for (const secret of [...secrets, ...secrets])
-          for (const target of targets) await host.get(target, secret)
-        for (const round of steps) {
-          for (const step of round) {
-            if ('secret' in step) set(step.secret, step.rules)
-            else if ('key' in step) server.setKey(step.key, step.value)
-            else server.register(step.service, step.node, step.status)
-          }
-          await host.pass(1_500)
-          host.forwarded.length = 0
-          for (const secret of secrets) {
-            for (const target of targets) {
-              const expected = await ask(server.api, `GET ${target}`, {
-                headers: { 'x-consul-token': secret },
-              })
-              const { text, headers } = await host.get(target, secret)
-              const filtered = 'X-Consul-Results-Filtered-By-Acls'
-              expect([secret, target, text, headers[filtered]]).toEqual([
-                secret,
-                target,
-                expected.text,
-                expected.headers[filtered],
-              ])
-            }
-          }
-          expect(host.forwarded).toEqual([])
+    const property = fc.property(fc.tuple(anyPolicy, anyPolicy, anyPolicy), rounds, async (first, steps) => {
+      const { access, set } = tokens(
+        Object.fromEntries(secrets.map((secret, at) => [secret, first[at] as string])),
+      )
+      const host = new TestHost({
+        access: mode === 'trial' ? inTrial(access, new Usage(() => {})) : access,
+      })
+      const server = host.reached
+      for (const node of nodes) server.register('web', node)
+      for (const key of keys) server.setKey(key, '')
+      // Keys enter the cache when they are asked for again.
+      for (const secret of [...secrets, ...secrets])
+        for (const target of targets) await host.get(target, secret)
+      for (const round of steps) {
+        for (const step of round) {
+          if ('secret' in step) set(step.secret, step.rules)
+          else if ('key' in step) server.setKey(step.key, step.value)
+          else server.register(step.service, step.node, step.status)
         }
-        host.cache.stop()
-      },
-    )
+        await host.pass(1_500)
+        host.forwarded.length = 0
+        for (const secret of secrets) {
+          for (const target of targets) {
+            const expected = await ask(server.api, `GET ${target}`, {
+              headers: { 'x-consul-token': secret },
+            })
+            const { text, headers } = await host.get(target, secret)
+            const filtered = 'X-Consul-Results-Filtered-By-Acls'
+            expect([secret, target, text, headers[filtered]]).toEqual([
+              secret,
+              target,
+              expected.text,
+              expected.headers[filtered],
+            ])
+          }
+        }
+        expect(host.forwarded).toEqual([])
+      }
+      host.cache.stop()
+    })
     await fc.assert(property, { seed, numRuns: (mode === 'trial' ? 2 : 10) * (isFull ? 5 : 1) })
   },
   60_000,

@@ -1,5 +1,5 @@
 /** What overrides do to the answers of the state. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { expireOverrides } from '../../../src/features/overrides/expiry.ts'
 import { parts, type Parts } from '../../../src/features/overrides/record.ts'
@@ -148,8 +148,8 @@ const registeredOf = (store: StateStore) =>
     store.registeredChecks(name).run().value,
   ])
 
-test('every answer is that of a restored state, and gets the index of each entry that changes it', () => {
-  fc.assert(
+test('every answer is that of a restored state, and gets the index of each entry that changes it', async () => {
+  await fc.assert(
     fc.property(fc.array(anyCommand, { minLength: 10, maxLength: 30 }), (commands) => {
       const [registry, plain] = [newRegistry(), newRegistry()]
       const answers = (store = registry.store) => queriesOf(store).map((query) => query.run())

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { compress, compressSegment, decompress } from '../../../src/gossip/wire/lzw.ts'
 
@@ -14,13 +14,13 @@ test('streams of old Go releases, without a leading clear code, are decoded', ()
   expect(decompress(Buffer.from('0101', 'hex'), 100)).toHaveLength(0)
 })
 
-test('data is unchanged after compression and decompression, even when the code table is full', () => {
+test('data is unchanged after compression and decompression, even when the code table is full', async () => {
   const repetitive = fc.array(fc.constantFrom('alive', 'dead', '127.0.0.1', '\u0000'), { maxLength: 3_000 })
   const anything = fc.oneof(
     fc.uint8Array({ maxLength: 12_000, size: 'max' }),
     repetitive.map((words) => Buffer.from(words.join(''))),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(anything, (plain) => {
       expect(decompress(compress(plain), 1_000_000).equals(plain)).toBe(true)
     }),
@@ -33,10 +33,9 @@ test('a run of one byte, where each code is used while it is being defined', () 
   expect(decompress(compress(run), run.length).equals(run)).toBe(true)
 })
 
-test('segments can be concatenated, whatever the width of their last code', () => {
-  const [noise] = fc.sample(fc.uint8Array({ minLength: 4_200, maxLength: 4_200 }), {
+test('segments can be concatenated, whatever the width of their last code', async () => {
+  const [noise] = await fc.sample(fc.noBias(fc.uint8Array({ minLength: 4_200, maxLength: 4_200 })), {
     seed: 1,
-    unbiased: true,
   })
   const parts = Array.from({ length: 4_200 }, (_, length) => noise!.subarray(0, length))
   const packed = Buffer.concat([...parts.map(compressSegment), compress(text)])

@@ -1,7 +1,7 @@
 /** Real Envoy judges the checks of a write. `SEEDS=50` tries more generated entries. */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterAll, expect, onTestFinished, test } from 'vitest'
 import { RegistryError } from '../../../src/base/failure.ts'
 import { readServiceBody, serviceRegistration } from '../../../src/consul-json/agent-service-body.ts'
@@ -122,7 +122,7 @@ test.each(seeds)(
   async (seed) => {
     const acceptedKinds = new Set<string>()
     const states: ProxyState[] = []
-    for (const mesh of generatedMeshes(seed, 100, authority.file))
+    for (const mesh of await generatedMeshes(seed, 100, authority.file))
       states.push(...(await statesOf(mesh, acceptedKinds)))
     expect(acceptedKinds).toEqual(new Set(entryKinds))
     expect(states.length).toBeGreaterThan(150)
@@ -173,12 +173,11 @@ function tlsPair(mesh: MeshEntry, host: string, port: number): Parameters<typeof
 
 test('the TLS of the entry mesh is refused exactly if a handshake between Envoys fails', async () => {
   const host = `${await claimNet()}.1`
-  const meshes = fc
-    .sample(fc.record({ Incoming: tlsSettings, Outgoing: tlsSettings }), {
-      seed: 1,
-      numRuns: 300,
-      unbiased: true,
-    })
+  const settings = await fc.sample(fc.noBias(fc.record({ Incoming: tlsSettings, Outgoing: tlsSettings })), {
+    seed: 1,
+    numRuns: 300,
+  })
+  const meshes = settings
     .map((TLS) => decodeEntry({ Kind: 'mesh', TLS }) as MeshEntry)
     .filter(({ tls }) => [...tlsProblems(tls?.incoming), ...tlsProblems(tls?.outgoing)].length === 0)
   const portOf = (at: number): number => 10_000 + 2 * at

@@ -1,6 +1,6 @@
 /** Entries of all kinds and registrations, with values at the edges of what a write accepts. */
 import { readFileSync } from 'node:fs'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 
 type Any = fc.Arbitrary<unknown>
 
@@ -377,9 +377,13 @@ export interface GeneratedMesh {
   readonly proxy: object
 }
 
-export function generatedMeshes(seed: number, numRuns: number, file: string): readonly GeneratedMesh[] {
+export async function generatedMeshes(
+  seed: number,
+  numRuns: number,
+  file: string,
+): Promise<readonly GeneratedMesh[]> {
   const mesh = protocol.chain((Protocol) =>
     fc.record({ entries: fc.tuple(...entries(Protocol as string, file)), proxy }),
   )
-  return fc.sample(mesh, { seed, numRuns, unbiased: true }) as readonly GeneratedMesh[]
+  return (await fc.sample(fc.noBias(mesh), { seed, numRuns })) as readonly GeneratedMesh[]
 }

@@ -1,13 +1,8 @@
 /** Finds the names that a programmer could confuse unnoticed by the compiler: variables and properties of the same type. */
 import { resolve } from 'node:path'
-import {
-  SyntaxKind,
-  type Identifier,
-  type Node,
-  type PropertyAccessExpression,
-} from 'typescript/unstable/ast'
-import { isIdentifier, isPropertyAccessExpression } from 'typescript/unstable/ast/is'
-import { SymbolFlags, type Checker, type Project, type Symbol as Declared } from 'typescript/unstable/sync'
+import { SyntaxKind, type Identifier, type Node, type PropertyAccessExpression } from 'typescript/ast'
+import { isIdentifier, isPropertyAccessExpression } from 'typescript/ast/is'
+import { SymbolFlags, type Checker, type Project, type Symbol as Declared } from 'typescript/sync'
 
 /** The other names for each name in a file, by the position of its end. */
 export type OtherNames = Readonly<Record<number, readonly string[]>>

@@ -1,6 +1,7 @@
 /** Runs a test file in this process with Vitest's own runner, as often as needed. Only the test file is loaded anew. */
 import { pathToFileURL } from 'node:url'
-import { getFn, startTests, type Test, type VitestRunner } from '@vitest/runner'
+import { TestRunner, type RunnerTestCase as Test, type VitestTestRunner as VitestRunner } from 'vitest'
+import { startTests } from 'vitest/internal/browser'
 import { ManualClock } from '../../support/manual-clock.ts'
 import { settle } from '../../support/settle.ts'
 
@@ -46,7 +47,7 @@ async function runWithin(test: Test, limitMs: number): Promise<void> {
   const { promise: hanging, reject } = Promise.withResolvers()
   const timer = setInterval(() => ownTimeMs() > untilMs && reject(new Error('it hangs')), 50)
   try {
-    await Promise.race([getFn(test)(), hanging])
+    await Promise.race([TestRunner.getTestFn(test)(), hanging])
   } finally {
     clearInterval(timer)
   }

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { Log } from '../../../src/raft/core/log.ts'
 import { entry, logOf } from './a-core.ts'
@@ -8,9 +8,9 @@ function emptyLog(): Log {
   return new Log({ beforeIndex: 0, beforeTerm: 0, tail: [], commit: 0 })
 }
 
-test('after any order of writes, truncations and trims, the disk has the same log', () => {
+test('after any order of writes, truncations and trims, the disk has the same log', async () => {
   const acts = fc.constantFrom('append', 'append', 'truncate', 'commit', 'take', 'written', 'trim')
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(acts, fc.nat(5)), { maxLength: 60 }), (steps) => {
       const log = emptyLog()
       const model: Entry[] = []

@@ -1,9 +1,9 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { isMajority, reachedByMajority } from '../../../src/raft/core/quorum.ts'
 
-test('the value reached by a majority is the highest that more than half of the voters have reached', () => {
-  fc.assert(
+test('the value reached by a majority is the highest that more than half of the voters have reached', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.nat(20), { minLength: 1, maxLength: 9 }), (values) => {
       const voters = values.map((_, at) => `${at}`)
       const reached = reachedByMajority(voters, (voter) => values[Number(voter)] as number)

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { Message } from '../../../src/raft/core/types.ts'
 import {
@@ -59,8 +59,8 @@ const message = fc.oneof(
   }),
 ) as fc.Arbitrary<Message>
 
-test('messages arrive unchanged and in order', () => {
-  fc.assert(
+test('messages arrive unchanged and in order', async () => {
+  await fc.assert(
     fc.property(fc.array(message, { maxLength: 6 }), (messages) => {
       expect(decodeMessages(encodeMessages(messages))).toEqual(messages)
     }),
@@ -68,8 +68,8 @@ test('messages arrive unchanged and in order', () => {
   )
 })
 
-test('a truncated frame is refused', () => {
-  fc.assert(
+test('a truncated frame is refused', async () => {
+  await fc.assert(
     fc.property(message, fc.nat(), (sent, at) => {
       const bytes = encodeMessages([sent])
       expect(decodeMessages(bytes.subarray(0, 1 + (at % (bytes.length - 1))))).toBeUndefined()
@@ -78,8 +78,8 @@ test('a truncated frame is refused', () => {
   )
 })
 
-test('arbitrary bytes decode to messages or undefined, but never throw', () => {
-  fc.assert(
+test('arbitrary bytes decode to messages or undefined, but never throw', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
       const messages = decodeMessages(Buffer.from(bytes))
       if (messages) expect(encodeMessages(messages)).toEqual(Buffer.from(bytes))

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import {
   canDoWithout,
@@ -203,12 +203,12 @@ test('only servers that support the format level are added, or replace another',
   }
 })
 
-test('removing dead servers never takes a living one, and never makes the group weaker', () => {
+test('removing dead servers never takes a living one, and never makes the group weaker', async () => {
   const tolerance = (servers: readonly Server[], dead: number): number => {
     const voters = servers.filter((server) => server.voter).length
     return voters - dead - majorityOf(voters)
   }
-  fc.assert(
+  await fc.assert(
     fc.property(fc.integer({ min: 1, max: 9 }), fc.nat(4), (size, down) => {
       const group = Array.from({ length: size }, (_, number) => voter(String.fromCharCode(97 + number)))
       fc.pre(down < majorityOf(size) && size - down >= majorityOf(size))

@@ -1,6 +1,6 @@
 /** What a declaration alone gives a table, shown with one that no feature has. */
 import { hash } from 'node:crypto'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { Conversion, inConsulFormat, type Omission } from '../../../src/archive/consul/index.ts'
 import { listRecords } from '../../../src/archive/list-records.ts'
@@ -178,7 +178,7 @@ const anyChange: fc.Arbitrary<RowChange<Team>> = fc.oneof(
   }),
 )
 
-test('a query wakes its clients and gets a new index exactly when its answer changes, also after a restore', () => {
+test('a query wakes its clients and gets a new index exactly when its answer changes, also after a restore', async () => {
   const log = fc.array(fc.array(anyChange, { minLength: 1, maxLength: 2 }), { maxLength: 30, size: 'max' })
   const property = fc.property(log, (commands) => {
     const { store, write } = cluster()
@@ -207,7 +207,7 @@ test('a query wakes its clients and gets a new index exactly when its answer cha
     expect(queriesOf(copy).map(({ run }) => run())).toEqual(queriesOf(store).map(({ run }) => run()))
     expect([bytesOf(copy), copy.usage()]).toEqual([bytesOf(store), store.usage()])
   })
-  fc.assert(property, { seed: 32, numRuns: 100 })
+  await fc.assert(property, { seed: 32, numRuns: 100 })
 })
 
 test('deleted records leave nothing behind once their tombstones are reaped', () => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { anyCommand } from '../any-command.ts'
 import { aPolicy, aToken, Registry } from '../builders.ts'
@@ -22,16 +22,16 @@ function expectSameAfterRestore({ store, index }: Registry): void {
   expect(adoption.recordBytes()).toBe(store.usage().recordBytes)
 }
 
-test('the running count equals a count from scratch, and that of the snapshot', () => {
+test('the running count equals a count from scratch, and that of the snapshot', async () => {
   const property = fc.property(anyLog, (log) => {
     const registry = newRegistry()
     for (const command of log) registry.write(command)
     expectSameAfterRestore(registry)
   })
-  fc.assert(property, { numRuns: 150, seed: 1 })
+  await fc.assert(property, { numRuns: 150, seed: 1 })
 })
 
-test('no command adds more than was predicted, apart from locks and service names in transactions', () => {
+test('no command adds more than was predicted, apart from locks and service names in transactions', async () => {
   const property = fc.property(anyLog, (log) => {
     const registry = newRegistry()
     const { store } = registry
@@ -42,7 +42,7 @@ test('no command adds more than was predicted, apart from locks and service name
       expect(store.usage().recordBytes - before).toBeLessThanOrEqual(Math.max(0, predicted) + slack)
     }
   })
-  fc.assert(property, { numRuns: 150, seed: 1 })
+  await fc.assert(property, { numRuns: 150, seed: 1 })
 })
 
 test('records of access control count, and removed links are subtracted', () => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { hash } from 'node:crypto'
 import { expect, test } from 'vitest'
 import { Conversion } from '../../../../src/archive/consul/index.ts'
@@ -85,7 +85,7 @@ function restored(chunks: Iterable<Buffer>, position: number): StateStore {
   return store
 }
 
-test('an answer that changes gets the index of the entry and wakes its readers, also on a restored server', () => {
+test('an answer that changes gets the index of the entry and wakes its readers, also on a restored server', async () => {
   const property = fc.property(histories, (commands) => {
     const store = newStore()
     store.apply(2, level)
@@ -109,7 +109,7 @@ test('an answer that changes gets the index of the entry and wakes its readers, 
       )
     })
   })
-  fc.assert(property, { seed: 37, numRuns: 40 })
+  await fc.assert(property, { seed: 37, numRuns: 40 })
 })
 
 test('services outside the mesh, and other services in it, leave an index alone', () => {
@@ -149,7 +149,7 @@ const copied = [
 ]
 
 test('the copy of a host answers like a server, without asking one', async () => {
-  const property = fc.asyncProperty(histories, async (commands) => {
+  const property = fc.property(histories, async (commands) => {
     const host = new TestHost()
     for (const target of copied) await host.get(`${target}&stale`)
     for (const command of commands) {

@@ -1,5 +1,5 @@
 /** From format level 10, a virtual IP never changes its owner. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { hash } from 'node:crypto'
 import { expect, test } from 'vitest'
 import { Conversion } from '../../../../src/archive/consul/index.ts'
@@ -232,28 +232,28 @@ function ambiguous(pairs: readonly Pair[]): string[] {
   return groups.filter(([, all]) => new Set(all.map(([, right]) => right)).size > 1).map(([left]) => left)
 }
 
-test('from the rise on, no name changes its address and no address its name, whatever is deleted or restored from then', () => {
+test('from the rise on, no name changes its address and no address its name, whatever is deleted or restored from then', async () => {
   const property = fc.property(beforeRise, stepsWith('save', 'restore'), (early, late) => {
     const pairs = pairsIn(history([], early, late))
     expect([ambiguous(pairs), ambiguous(pairs.map(flipped))]).toEqual([[], []])
   })
-  fc.assert(property, { seed: 158, numRuns: 60 })
+  await fc.assert(property, { seed: 158, numRuns: 60 })
 })
 
 /** Between the old backup and the rise, counted addresses change their owners. */
 const reshuffle = fc.tuple(fc.constantFrom([], [deregister('')]), beforeRise).map((parts) => parts.flat())
 
-test('with any number of restores from before the rise, no step hands an address that is in use to another name', () => {
+test('with any number of restores from before the rise, no step hands an address that is in use to another name', async () => {
   const steps = stepsWith('save', 'restore', 'restore from before the rise')
   const property = fc.property(beforeRise, reshuffle, steps, (earliest, early, late) => {
     const states = history(earliest, early, late)
     for (const at of states.keys())
       expect(ambiguous(pairsIn(states.slice(at, at + 2)).map(flipped))).toEqual([])
   })
-  fc.assert(property, { seed: 158, numRuns: 60 })
+  await fc.assert(property, { seed: 158, numRuns: 60 })
 })
 
-test('with one restore from before the rise, no address ever changes its name, unless two hashes collide', () => {
+test('with one restore from before the rise, no address ever changes its name, unless two hashes collide', async () => {
   const steps = stepsWith('save', 'restore')
   // The old backup lacks the row that keeps the two names apart.
   const contested = addressOf({ offset: hashedOffset(first, 0) })
@@ -261,7 +261,7 @@ test('with one restore from before the rise, no address ever changes its name, u
     const pairs = pairsIn(history(earliest, early, [...before, 'restore from before the rise', ...after]))
     expect(ambiguous(pairs.map(flipped)).filter((address) => address !== contested)).toEqual([])
   })
-  fc.assert(property, { seed: 158, numRuns: 60 })
+  await fc.assert(property, { seed: 158, numRuns: 60 })
 })
 
 test('a second restore from before the rise gives a name the address that the first has taken from another', () => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { checkEntries } from '../../../../src/features/mesh/chain/check.ts'
 import {
@@ -139,7 +139,7 @@ test('splitters that multiply, splitters in a long row, and too many large chain
   expect(meshWorld().put(allHttp, ...layers(3, 10), ...callers)).toContain('write fewer entries at once')
 })
 
-test('whatever is accepted one by one also passes a check of everything', () => {
+test('whatever is accepted one by one also passes a check of everything', async () => {
   const name = fc.constantFrom('a', 'b', 'c', 'd')
   const subset = fc.constantFrom('', '', 'v1')
   const anyEntry = fc.oneof(
@@ -173,5 +173,5 @@ test('whatever is accepted one by one also passes a check of everything', () => 
       expect((dice === 0 ? remove(each) : put(each)) === undefined).toBe(isValid)
     }
   })
-  fc.assert(holds, { seed: 1, numRuns: 150 })
+  await fc.assert(holds, { seed: 1, numRuns: 150 })
 })

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { allowedNames } from '../../../../src/features/mesh/envoy/callers.ts'
 import { intentionResources, revocationMetadata } from '../../../../src/features/mesh/envoy/inbound.ts'
@@ -107,8 +107,8 @@ function isRevoked(given: Intentions, uri: string): boolean {
 
 test.each([true, false])(
   'a long list of callers becomes small patterns that decide alike (open: %s)',
-  (isOpen) => {
-    const names = fc.sample(
+  async (isOpen) => {
+    const names = await fc.sample(
       fc.string({ unit: fc.constantFrom('a', 'b', '-', '.'), minLength: 1, maxLength: 9 }),
       {
         seed: 1,
@@ -137,8 +137,8 @@ test('the patterns for denied callers tell each character from its neighbours, i
   )
 })
 
-test('a gRPC server gets only the patterns that the user wrote', () => {
-  fc.assert(
+test('a gRPC server gets only the patterns that the user wrote', async () => {
+  await fc.assert(
     fc.property(intentions, (given) => {
       const { json } = serverListener(
         'l',
@@ -154,8 +154,8 @@ test('a gRPC server gets only the patterns that the user wrote', () => {
   )
 })
 
-test('the handshake, the rules and the revocation of connections decide like the plain intentions', () => {
-  fc.assert(
+test('the handshake, the rules and the revocation of connections decide like the plain intentions', async () => {
+  await fc.assert(
     fc.property(intentions, (given) => {
       const rules = connectionRules(given, trustDomain)
       for (const caller of callersOf(given)) {
@@ -175,7 +175,7 @@ test('the handshake, the rules and the revocation of connections decide like the
   )
 })
 
-test('the rules for requests decide like the plain intentions, and encode', () => {
+test('the rules for requests decide like the plain intentions, and encode', async () => {
   const headers = fc.record({ one: value, two: value }, { requiredKeys: [] })
   const requests = fc.array(
     fc.record({ path: requestedPath, method: fc.constantFrom('GET', 'PUT', 'GETS'), headers }),
@@ -183,7 +183,7 @@ test('the rules for requests decide like the plain intentions, and encode', () =
       minLength: 8,
     },
   )
-  fc.assert(
+  await fc.assert(
     fc.property(intentions, requests, (given, sent) => {
       const rules = requestRules(given, trustDomain)
       for (const each of intentionResources(given, roots, 'db')) encodeResource(each)

@@ -1,5 +1,5 @@
 /** The list of the services that a transparent proxy may call. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { bindFeatureRoutes } from '../../../../src/api/routing/route.ts'
 import { silentMetrics } from '../../../../src/base/metrics.ts'
@@ -39,7 +39,7 @@ test('the list agrees with the deciding intention, and counts permissions as all
     ),
     { selector: ([source, destination]) => `${source} ${destination}` },
   )
-  const property = fc.asyncProperty(written, fc.constantFrom('allow', 'deny'), async (all, policy) => {
+  const property = fc.property(written, fc.constantFrom('allow', 'deny'), async (all, policy) => {
     const valid = all.filter(([, destination, effect]) => destination !== '*' || effect !== permissions)
     const world = meshWorld()
     const names = ['api', 'cache', 'db', 'web']

@@ -1,5 +1,5 @@
 /** A transparent sidecar from the servers' entries to Envoy's resources. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, onTestFinished, test } from 'vitest'
 import { Cancellation } from '../../../../src/base/cancellation.ts'
 import { silentLogger as log } from '../../../../src/base/logger.ts'
@@ -159,7 +159,7 @@ test('derived upstreams get the same settings, clusters, endpoints and routes as
     ),
   })
   const allowed = fc.subarray(names, { minLength: 1 })
-  const property = fc.asyncProperty(
+  const property = fc.property(
     anyEntries,
     allowed,
     fc.constantFrom('', 'none'),

@@ -1,5 +1,5 @@
 /** A client that rejects whatever contains `bad`, and drops the whole response for it. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { messageType, type EncodedResource } from '../../../../src/features/mesh/xds/encode.ts'
 import { Protocol, type Dialect } from '../../../../src/features/mesh/xds/protocol.ts'
@@ -91,12 +91,12 @@ const withTls = (text: string, tls: string): Resource =>
 
 test.each(['delta', 'state-of-the-world'] as const)(
   '%s: only the services with bad rules are closed',
-  (dialect) => {
+  async (dialect) => {
     const names = ['a', 'ab', 'c', 'd', 'e']
     const states = fc.array(
       fc.array(fc.constantFrom('1', '2', 'bad', 'bad2'), { minLength: 5, maxLength: 5 }),
     )
-    fc.assert(
+    await fc.assert(
       fc.property(states, (all) => {
         const client = new Client({ listener: names }, dialect)
         for (const texts of all) {
@@ -175,11 +175,11 @@ function pathsIn(resource: EncodedResource | undefined): string[] {
   return decoded.virtual_hosts.map((host) => host.routes[0]?.match.path ?? 'none')
 }
 
-test('each service of a listener has its newest routes, or else its last good ones, and never loses them', () => {
+test('each service of a listener has its newest routes, or else its last good ones, and never loses them', async () => {
   const states = fc.array(
     fc.array(fc.constantFrom('1', '2', '3', 'bad', 'bad2'), { minLength: 6, maxLength: 6 }),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(states, (all) => {
       const client = new Client({ route: ['80'] })
       let expected = Array.from({ length: 6 }, () => '0')
@@ -213,8 +213,8 @@ test('on a new stream, the search takes no working route away', () => {
   expect(new Set(client.history.map((each) => pathsIn(each).join()))).toEqual(new Set(['2,none,2']))
 })
 
-test('on a new stream, any number of bad routes costs no other service its routes', () => {
-  fc.assert(
+test('on a new stream, any number of bad routes costs no other service its routes', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.constantFrom('2', 'bad'), { minLength: 1, maxLength: 9 }), (paths) => {
       const client = new Client({ route: ['80'] })
       client.follow(routes(paths.map(() => '1')))
