@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { clusterScale } from '../src/agent/local/sync/core/schedule.ts'
 import { ValueReader } from '../src/consul-rpc/value-reader.ts'
 import { encodeHead, flags, FrameReader, kinds, type Frame } from '../src/consul-rpc/yamux/frames.ts'
-import { encodeValues, plain } from '../src/base/msgpack/value.ts'
+import { encodeValues, plain } from '../src/formats/msgpack/value.ts'
 import { identityOf, servicesOf } from './identity.ts'
 
 type Json = Readonly<Record<string, unknown>>

@@ -11,7 +11,7 @@ import { configLoader } from './config/load.ts'
 import { schema } from './features/features.ts'
 import { ApiClient } from './api/client/client.ts'
 import { isFailure } from './base/failure.ts'
-import { formatAddress } from './base/net/address.ts'
+import { formatAddress } from './base/address.ts'
 import { startAgent, type RunningAgent } from './boot/start.ts'
 import { openLog, type AgentLog } from './log/log.ts'
 

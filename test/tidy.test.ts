@@ -23,9 +23,12 @@ const belowFeatures = [
   'src/server/',
 ]
 
-/** The longest matching folder counts. An area may import itself, `base`, `gen`, `records` and what is listed. */
+/** Each of these imports only those before it. */
+const foundations = ['src/base/', 'src/formats/', 'src/system/', 'src/net/', 'src/domain/']
+
+/** The longest matching folder counts. An area may import itself, the foundations, `gen`, `records` and what is listed. */
 const map: Readonly<Record<string, readonly string[]>> = {
-  'src/base/': [],
+  ...Object.fromEntries(foundations.map((folder, at) => [folder, foundations.slice(0, at)])),
   'src/gen/': [],
   'src/records/': [],
   'src/state/': [],
@@ -132,6 +135,8 @@ const pure = [
   'src/key-plan/',
   'src/records/',
   'src/base/',
+  'src/formats/',
+  'src/domain/',
   'src/archive/consul/',
   'src/ports/',
   'src/raft/core/',
@@ -159,7 +164,7 @@ test('imports follow the map', () => {
   expect(sources.length).toBeGreaterThan(80)
   const wrong = sources.flatMap((file) => {
     const area = areaOf(file)
-    const own = area === 'src/base/' ? [area] : [area, 'src/base/', 'src/gen/', 'src/records/']
+    const own = foundations.includes(area) ? [area] : [area, ...foundations, 'src/gen/', 'src/records/']
     const allowed = [...own, ...(map[area] ?? [])]
     return importsOf(file)
       .filter((target) => target.startsWith('src/') && !allowed.some((folder) => target.startsWith(folder)))
@@ -220,8 +225,7 @@ test('the SDK is a package of its own, and needs gRPC only where it offers it', 
 
 test('the web UI imports only key plans and rules for names from src/, which need nothing of Node.js and load parsers lazily', () => {
   const isShared = (file: string): boolean =>
-    file.startsWith('src/key-plan/') ||
-    ['src/base/rules/namespace.ts', 'src/base/syntax/printable.ts'].includes(file)
+    file.startsWith('src/key-plan/') || ['src/domain/namespace.ts', 'src/formats/printable.ts'].includes(file)
   const fromUi = globSync('ui/**/*.{ts,tsx}', { cwd: root }).flatMap(importsOf)
   expect(fromUi.filter((target) => target.startsWith('src/') && !isShared(target))).toEqual([])
   const used = new Set(sources.filter(isShared))
@@ -264,27 +268,16 @@ test('the files of peering form no cycle, not even through types or lazy imports
   expect(cyclesIn(imports)).toEqual([])
 })
 
-test('pure folders import nothing from node: but types and a checksum', () => {
-  const impure = [
-    'src/base/dial/',
-    'src/base/files/',
-    'src/base/http/',
-    'src/base/node-internals/',
-    'src/base/steps.ts',
-    'src/base/system/',
-    'src/base/tls/',
-    'src/base/version.ts',
-  ]
-  const files = sources.filter(
-    (file) => pure.some((folder) => file.startsWith(folder)) && !impure.some((path) => file.startsWith(path)),
-  )
+test('pure folders import neither the system nor the network, and nothing from node: but types and a checksum', () => {
+  const impure = ['src/base/steps.ts', 'src/base/version.ts']
+  const files = sources.filter((file) => pure.some((folder) => file.startsWith(folder)))
   expect(files.length).toBeGreaterThan(30)
-  const wrong = files.filter((file) => /^import (?!type|\{ crc32 \}).* from 'node:/m.test(read(file)))
-  expect(wrong).toEqual([])
+  const outside = /^import (?!type|\{ crc32 \})[^']* from '(?:node:|(?:\.\.\/)+(?:system|net)\/)/m
+  expect(files.filter((file) => outside.test(read(file)))).toEqual(impure)
 })
 
 test('levels below the floor come from the table of rules, which only the state and the features use', () => {
-  const others = sources.filter((file) => !/base\/format-level|state\/rule-levels/.test(file))
+  const others = sources.filter((file) => !/domain\/format-level|state\/rule-levels/.test(file))
   const literal = /\b(?:level|\w+Level)(?::| =| [<>]=?| ===) [2-9]\b/
   expect(others.filter((file) => literal.test(read(file)))).toEqual([])
   const users = others.filter((file) => read(file).includes('/rule-levels.ts'))
@@ -314,7 +307,7 @@ test('only one folder uses private or experimental parts of Node.js', () => {
   const isPrivate =
     /\b(?:_handle|_parent|_sharedCreds|httpAllowHalfOpen|getOwnPropertySymbols|kOn[A-Z]\w+:|process\.binding)|\._(?:final|destroy)\b|'node:ffi'/
   const folders = sources.filter((file) => isPrivate.test(read(file))).map((file) => dirname(file))
-  expect([...new Set(folders)]).toEqual(['src/base/node-internals'])
+  expect([...new Set(folders)]).toEqual(['src/system/node-internals'])
 })
 
 test('files have at most 500 lines, and folders have a clear purpose', () => {

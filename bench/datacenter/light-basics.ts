@@ -1,6 +1,6 @@
 /** What a real agent has once for its process or machine. None of it sends a message. See `light-parts.ts`. */
-import type { Condition } from '../../src/base/condition.ts'
-import { silentMetrics } from '../../src/base/metrics.ts'
+import type { Condition } from '../../src/domain/condition.ts'
+import { silentMetrics } from '../../src/domain/metrics.ts'
 import { routes } from '../../test/support/routes.ts'
 import { thisHost } from './starting-host.ts'
 

@@ -3,7 +3,7 @@
  * members. `simulated-pool.ts`, in the benchmark's process, sends their packets and joins.
  */
 import { usesTag } from '../../src/agent/membership/tags.ts'
-import type { Coordinate } from '../../src/base/coordinate.ts'
+import type { Coordinate } from '../../src/domain/coordinate.ts'
 import { Listeners } from '../../src/base/listeners.ts'
 import type { Random } from '../../src/base/random.ts'
 import { Coordinates } from '../../src/gossip/core/coordinates.ts'

@@ -4,7 +4,7 @@
  */
 import { connect, type Socket } from 'node:net'
 import { connect as connectTls } from 'node:tls'
-import { parseAddress, type Address } from '../../src/base/net/address.ts'
+import { parseAddress, type Address } from '../../src/base/address.ts'
 import type { Credentials } from '../../src/rpc/credentials.ts'
 import * as real from '../../src/rpc/outgoing-stream.ts'
 import { windowBytes } from '../../src/rpc/receive-window.ts'

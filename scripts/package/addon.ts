@@ -7,7 +7,7 @@ import { constants, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { getRawAsset, isSea } from 'node:sea'
 import { addonFor, installedAddon } from './addon-names.ts'
-import { system } from '../../src/base/system/system.ts'
+import { system } from '../../src/system/system.ts'
 import { libraryFolders } from '../../src/raft/store/leveldb/library-folders.ts'
 
 const name = 'classic-level.node'

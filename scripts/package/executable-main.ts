@@ -11,9 +11,9 @@ import {
   inheritedHeapOptions,
   readAtStart,
   setAside,
-} from '../../src/base/application-variables.ts'
-import { resolverVariable, serveLookups } from '../../src/base/dial/serve-lookups.ts'
-import { heapOption } from '../../src/base/system/host-memory.ts'
+} from '../../src/system/application-variables.ts'
+import { resolverVariable, serveLookups } from '../../src/net/dial/serve-lookups.ts'
+import { heapOption } from '../../src/system/host-memory.ts'
 import { optionsVariable } from './options-variable.ts'
 
 const loaded = new Map<string, SourceTextModule>()

@@ -1,6 +1,6 @@
 /** The names in the program's own tables that users depend on. */
 import { RouteTable } from '../../src/api/routing/route-table.ts'
-import { conditionTable } from '../../src/base/condition-table.ts'
+import { conditionTable } from '../../src/domain/condition-table.ts'
 import { failures } from '../../src/base/failure.ts'
 import { backupMetrics } from '../../src/cli/backup/metrics.ts'
 import { commandTable } from '../../src/cli/command-table.ts'

@@ -1,5 +1,5 @@
 /** Extends the text of a policy by the rules that it lacks, and leaves the rest as it is. */
-import { defaultNamespace } from '../base/rules/namespace.ts'
+import { defaultNamespace } from '../domain/namespace.ts'
 import { isNamespaced, type Access } from '../ports/access.ts'
 import { labelText, rulesIn, type Policy } from './policy.ts'
 import { grants, headOf, isPlain, ruleText, stronger, type Rule } from './rule.ts'

@@ -1,5 +1,5 @@
 import { BoundedMap } from '../base/bounded-map.ts'
-import { defaultNamespace, namespacesMax } from '../base/rules/namespace.ts'
+import { defaultNamespace, namespacesMax } from '../domain/namespace.ts'
 import {
   namespacedResources,
   type Access,

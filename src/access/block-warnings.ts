@@ -1,5 +1,5 @@
 /** The mistakes in a namespace block that cannot be refused, because earlier releases saved them. */
-import { defaultNamespace } from '../base/rules/namespace.ts'
+import { defaultNamespace } from '../domain/namespace.ts'
 import { isPossibleLabel, labelText, type Block } from './policy.ts'
 
 const blockContent =

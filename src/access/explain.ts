@@ -1,4 +1,4 @@
-import { defaultNamespace } from '../base/rules/namespace.ts'
+import { defaultNamespace } from '../domain/namespace.ts'
 import type { Use } from '../ports/access.ts'
 import { isAllowed, type DefaultPolicy } from './authorizers.ts'
 import { BlockComparison, displacementText } from './displacement.ts'

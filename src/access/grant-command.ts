@@ -1,6 +1,6 @@
 /** What `acl grant` and the list of denials agree on: the mark of its policies, and how a right is typed. */
 import { anonymousAccessorId } from '../base/failure.ts'
-import { namespaceFault } from '../base/rules/namespace.ts'
+import { namespaceFault } from '../domain/namespace.ts'
 import type { Resource, Use } from '../ports/access.ts'
 import type { DenialRow } from './denial-table.ts'
 import { isPlain } from './rule.ts'

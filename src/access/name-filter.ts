@@ -1,5 +1,5 @@
 /** Callers choose the names in denials and in recorded uses, so `acl:read` alone must not reveal them. */
-import { defaultNamespace } from '../base/rules/namespace.ts'
+import { defaultNamespace } from '../domain/namespace.ts'
 import { authorizerIn, hasRightIn, type Authorizer, type Use } from '../ports/access.ts'
 import type { DenialRow } from './denial-table.ts'
 

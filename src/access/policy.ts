@@ -1,5 +1,5 @@
 /** A policy that has been read, and which of a token's rules apply in a namespace. */
-import { defaultNamespace, namespaceFault } from '../base/rules/namespace.ts'
+import { defaultNamespace, namespaceFault } from '../domain/namespace.ts'
 import { isNamespaced, namespacedResources } from '../ports/access.ts'
 import { quoted, type Rule } from './rule.ts'
 

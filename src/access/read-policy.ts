@@ -1,16 +1,10 @@
 /** Reads the text of policies: HCL or JSON. */
-import { defaultNamespace } from '../base/rules/namespace.ts'
-import { exactText } from '../base/syntax/exact-json.ts'
-import { buildHcl } from '../base/syntax/hcl.ts'
-import {
-  buildJson,
-  keepMembers,
-  Members,
-  withoutTrailingCommas,
-  type Member,
-} from '../base/syntax/members.ts'
-import { nearest } from '../base/syntax/nearest.ts'
-import { parseJson } from '../base/text.ts'
+import { defaultNamespace } from '../domain/namespace.ts'
+import { exactText } from '../formats/exact-json.ts'
+import { buildHcl } from '../formats/hcl.ts'
+import { buildJson, keepMembers, Members, withoutTrailingCommas, type Member } from '../formats/members.ts'
+import { nearest } from '../formats/nearest.ts'
+import { parseJson } from '../formats/text.ts'
 import { isNamespaced, type Resource } from '../ports/access.ts'
 import {
   isPossibleLabel,

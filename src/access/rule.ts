@@ -1,5 +1,5 @@
 /** One line of a policy, such as `key_prefix "shop/" { policy = "read" }`. */
-import { printable } from '../base/syntax/printable.ts'
+import { printable } from '../formats/printable.ts'
 import type { Access, Resource } from '../ports/access.ts'
 
 export type Level = 'deny' | 'read' | 'list' | 'write'

@@ -16,7 +16,7 @@ import {
 } from '../ports/access.ts'
 import type { Denial } from '../ports/denials.ts'
 import { BoundedMap } from '../base/bounded-map.ts'
-import { namespacesMax } from '../base/rules/namespace.ts'
+import { namespacesMax } from '../domain/namespace.ts'
 import { condense } from './suggest.ts'
 
 /** `acl` covers tokens and snapshots. */

@@ -2,7 +2,7 @@
  * The configuration in the field `DebugConfig` of `/v1/agent/self`: under our own names, and under the names and types of Consul.
  * Clients use the latter to find out where an agent listens and what it supports.
  */
-import { formatAddress } from '../base/net/address.ts'
+import { formatAddress } from '../base/address.ts'
 import { schemaKey, type AgentConfig } from '../config/config.ts'
 import { withoutSecrets } from '../config/secrets.ts'
 import { isField, type DebugFields, type Section } from '../config/setting.ts'

@@ -2,7 +2,7 @@
 import type { Listeners } from '../base/listeners.ts'
 import { definitionsIn } from '../config/definitions.ts'
 import type { Shutdown } from '../base/shutdown.ts'
-import { currentBoot } from '../base/system/boot.ts'
+import { currentBoot } from '../system/boot.ts'
 import type { AgentConfig } from '../config/config.ts'
 import type { GossipPool } from '../gossip/index.ts'
 import type { AgentTokens } from '../ports/agent-tokens.ts'

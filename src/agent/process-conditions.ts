@@ -1,8 +1,8 @@
 /** Reports what this process currently lacks: file descriptors, or a writable disk. */
-import { descriptors, shortageText } from '../base/files/descriptors.ts'
-import { logFailures } from '../base/files/line-writer.ts'
-import { fileWrites, type WriteFailure } from '../base/files/write-queue.ts'
-import type { Condition } from '../base/condition.ts'
+import { descriptors, shortageText } from '../system/files/descriptors.ts'
+import { logFailures } from '../system/files/line-writer.ts'
+import { fileWrites, type WriteFailure } from '../system/files/write-queue.ts'
+import type { Condition } from '../domain/condition.ts'
 
 const remedies: Readonly<Record<WriteFailure['kind'], string>> = {
   stalled: 'check the disk',

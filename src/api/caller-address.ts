@@ -1,7 +1,7 @@
 /** The address that a request came from, on routes with `wantsCallerAddress`. */
 import { isIP } from 'node:net'
-import { parseAddress } from '../base/net/address.ts'
-import { formatIp, parseIp, plainHost } from '../base/net/ip.ts'
+import { parseAddress } from '../base/address.ts'
+import { formatIp, parseIp, plainHost } from '../base/ip.ts'
 import type { ApiRequest } from '../ports/request.ts'
 
 /** Returns the caller's IP address. Empty for a Unix socket. */

@@ -2,7 +2,7 @@
  * Limits on the number of records in a datacenter. Any token that may write one can reach such a limit, so there is a reserve above it
  * for writes that are needed during an incident.
  */
-import type { Condition, ConditionCode } from '../base/condition.ts'
+import type { Condition, ConditionCode } from '../domain/condition.ts'
 import type { Rights } from './rights.ts'
 
 interface Write {

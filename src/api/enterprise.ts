@@ -1,6 +1,6 @@
 /** Rejects partitions in the same way as Consul's Community Edition, and namespaces that no agent has selected. */
 import { badRequest, failure } from '../base/failure.ts'
-import { defaultNamespace } from '../base/rules/namespace.ts'
+import { defaultNamespace } from '../domain/namespace.ts'
 import type { ClassifiedRequest } from '../ports/route.ts'
 import type { QueryString } from './query-string.ts'
 

@@ -1,5 +1,5 @@
 /** Removes secrets from the URL of a request before it is logged, including those that a caller put into the wrong place. */
-import { withNamespacePrefix } from '../base/rules/namespace.ts'
+import { withNamespacePrefix } from '../domain/namespace.ts'
 import type { ApiRequest } from '../ports/request.ts'
 import { isAboutAccess, isAccessRecordPath, secretStartIn } from './routing/classify.ts'
 import { tokenOf } from './rights.ts'

@@ -1,4 +1,4 @@
-import { warningsHeaders } from '../base/warnings-header.ts'
+import { warningsHeaders } from '../domain/warnings-header.ts'
 import { unknownLength, type ApiReply, type ApiRequest } from '../ports/request.ts'
 import { codeHeader } from '../base/error-code.ts'
 import { failure, type RegistryError } from '../base/failure.ts'

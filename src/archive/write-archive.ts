@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { pipeline } from 'node:stream/promises'
 import { TimeSlice } from '../base/steps.ts'
-import { memory } from '../base/system/memory.ts'
+import { memory } from '../system/memory.ts'
 import { constants, createGzip } from 'node:zlib'
 import { files, type ArchiveMeta } from './archive-meta.ts'
 import { chunkBytes, paddingOf, tarEnd, tarHeader } from './tar.ts'

@@ -2,7 +2,7 @@
 import { performance } from 'node:perf_hooks'
 import { setImmediate } from 'node:timers'
 import type { Clock } from './clock.ts'
-import { processLocal } from './system/process-local.ts'
+import { processLocal } from './process-local.ts'
 
 /** Work that may be paused wherever it yields. No step should take more than a millisecond. */
 export type Steps<T = unknown> = Iterable<unknown, T>

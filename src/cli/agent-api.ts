@@ -14,16 +14,16 @@ import {
 } from '../../sdk/src/transport/namespace.ts'
 import { ApiClient, type ApiClientRequest, type ApiResponse } from '../api/client/client.ts'
 import type { FlagTable, FlagValues } from '../config/flags.ts'
-import { exactText, parseExact } from '../base/syntax/exact-json.ts'
+import { exactText, parseExact } from '../formats/exact-json.ts'
 import { RegistryError, isFailure } from '../base/failure.ts'
-import { expiryGuard } from '../base/rules/key-expiry.ts'
+import { expiryGuard } from '../domain/key-expiry.ts'
 import {
   defaultNamespace,
   namespaceFault,
   namespaceHeader,
   onlyNamespaceHeader,
-} from '../base/rules/namespace.ts'
-import { decodeText } from '../base/text.ts'
+} from '../domain/namespace.ts'
+import { decodeText } from '../formats/text.ts'
 import { replyOf, type ApiHandler } from '../ports/request.ts'
 import { observerHeader } from '../ports/route.ts'
 import { TransientCliError, CliError } from './cli-error.ts'

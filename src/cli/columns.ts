@@ -1,4 +1,4 @@
-import { printable } from '../base/syntax/printable.ts'
+import { printable } from '../formats/printable.ts'
 
 /** Aligns rows in columns, two spaces apart. Every line ends with a newline. */
 export function columns(table: readonly (readonly (string | number | boolean)[])[], gap = 2): string {

@@ -5,7 +5,7 @@
  * would then be refused, so it would keep its last intentions, and let in callers that were denied since. Naming
  * `default` from the start would avoid that, but agents without namespaces log each such request as an error.
  */
-import { defaultNamespace, namespaceHeader } from '../base/rules/namespace.ts'
+import { defaultNamespace, namespaceHeader } from '../domain/namespace.ts'
 
 interface Reply {
   readonly headers: Readonly<Record<string, unknown>>

@@ -1,5 +1,5 @@
 import type { ApiResponse } from '../api/client/client.ts'
-import { keyPath } from '../base/rules/key-path.ts'
+import { keyPath } from '../domain/key-path.ts'
 import type { AgentApi, Query } from './agent-api.ts'
 
 /**

@@ -1,6 +1,6 @@
 /** Connects the command line to this process. Started by `bin/proconsul`. */
-import { readLater, setAside } from '../base/application-variables.ts'
-import { flushLogs, flushLogsSync } from '../base/files/line-writer.ts'
+import { readLater, setAside } from '../system/application-variables.ts'
+import { flushLogs, flushLogsSync } from '../system/files/line-writer.ts'
 import { readUpTo } from './bounded-input.ts'
 import {
   binaryArguments,
@@ -15,7 +15,7 @@ import { startProgram } from './program.ts'
 import { runCommandLine } from './run.ts'
 import { openOutput } from '../log/standard-output.ts'
 import type { CliEnvironment } from './environment.ts'
-import { system } from '../base/system/system.ts'
+import { system } from '../system/system.ts'
 import { signalsOf } from './signals.ts'
 
 nameProcess(process.env.PROCONSUL_INVOKED_AS || 'proconsul')
@@ -94,7 +94,7 @@ process.stdout.on('error', ({ code, message }: NodeJS.ErrnoException) => {
 process.stderr.on('error', () => {}) // There is no other place to report it.
 
 // Loaded now, because an upgrade may have removed or replaced our files by the time that the agent stops.
-const lookups = isAgent ? await import('../base/dial/lookup.ts') : undefined
+const lookups = isAgent ? await import('../net/dial/lookup.ts') : undefined
 const exitCode = await runCommandLine(process.argv.slice(2), cli)
 if (isAgent) {
   await flushLogs(flushMsMax)

@@ -1,9 +1,9 @@
 /** What commands do about the namespace that they are in; see docs/reference/namespaces.md. */
 import { splitAddress } from '../../sdk/src/transport/namespace.ts'
-import { keyPath } from '../base/rules/key-path.ts'
-import { defaultNamespace, withNamespacePrefix } from '../base/rules/namespace.ts'
-import { exactText } from '../base/syntax/exact-json.ts'
-import { printable } from '../base/syntax/printable.ts'
+import { keyPath } from '../domain/key-path.ts'
+import { defaultNamespace, withNamespacePrefix } from '../domain/namespace.ts'
+import { exactText } from '../formats/exact-json.ts'
+import { printable } from '../formats/printable.ts'
 import { observerHeader } from '../ports/route.ts'
 import type { AgentApi, ApiCall } from './agent-api.ts'
 import { CliError, TransientCliError } from './cli-error.ts'

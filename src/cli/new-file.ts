@@ -1,6 +1,6 @@
 /** Writes files that commands never overwrite, because an overwritten secret is lost. */
 import { existsSync, rmSync, writeFileSync } from 'node:fs'
-import { system } from '../base/system/system.ts'
+import { system } from '../system/system.ts'
 import { CliError } from './cli-error.ts'
 
 const ownerOnly = 0o600

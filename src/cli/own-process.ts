@@ -1,10 +1,10 @@
 /** Corrects the defaults of Node.js that scripts and init systems do not expect of a command. */
 import { fstatSync, writeFileSync } from 'node:fs'
 import { isatty } from 'node:tty'
-import { defaultHeapOption } from '../base/application-variables.ts'
-import { loadExit } from '../base/node-internals/libc.ts'
-import { heapOption } from '../base/system/host-memory.ts'
-import { ownProcess, readOfProcess } from '../base/system/process-table.ts'
+import { defaultHeapOption } from '../system/application-variables.ts'
+import { loadExit } from '../system/node-internals/libc.ts'
+import { heapOption } from '../system/host-memory.ts'
+import { ownProcess, readOfProcess } from '../system/process-table.ts'
 import type { CliEnvironment } from './environment.ts'
 
 /** For `pgrep -x` and `start-stop-daemon --name`. Setting `process.title` would hide the arguments. */

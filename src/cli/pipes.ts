@@ -1,5 +1,5 @@
 import { statSync } from 'node:fs'
-import { processLocal } from '../base/system/process-local.ts'
+import { processLocal } from '../base/process-local.ts'
 
 /**
  * Wraps a function that reads files. A pipe, such as `<(vault read …)`, can be read only once, so its result is kept. Regular files are

@@ -1,5 +1,5 @@
 /** Finds the processes of a program, also after a shell between them and us has exited. */
-import { listProcesses, readOfProcess, type ProcessEntry } from '../base/system/process-table.ts'
+import { listProcesses, readOfProcess, type ProcessEntry } from '../system/process-table.ts'
 
 /** Marks the processes of a program that shares our process group. */
 export const markVariable = 'PROCONSUL_PROGRAM_ID'

@@ -1,8 +1,8 @@
 import type { ChildProcess } from 'node:child_process'
 import { isatty } from 'node:tty'
 import type { CliEnvironment } from './environment.ts'
-import { system, type Argv, type Environment } from '../base/system/system.ts'
-import { ownProcess } from '../base/system/process-table.ts'
+import { system, type Argv, type Environment } from '../system/system.ts'
+import { ownProcess } from '../system/process-table.ts'
 import { ifPossible, markVariable, ProcessTree, type TreeOrigin } from './process-tree.ts'
 import { guardAsParent, guardFromOutside } from './program-guard.ts'
 

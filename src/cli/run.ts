@@ -1,5 +1,5 @@
 /** Runs a command line and returns its exit code. */
-import { nearest } from '../base/syntax/nearest.ts'
+import { nearest } from '../formats/nearest.ts'
 import { commandTable } from './command-table.ts'
 import { columns } from './columns.ts'
 import { renderHelp } from './help.ts'

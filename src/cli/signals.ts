@@ -1,4 +1,4 @@
-import type { System } from '../base/system/system.ts'
+import type { System } from '../system/system.ts'
 import type { CliEnvironment } from './environment.ts'
 
 /** Gives commands the same signals on every system. */

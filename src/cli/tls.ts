@@ -2,7 +2,7 @@
 import type { FlagTable, FlagValues } from '../config/flags.ts'
 import { readAuthorities, readPair, UnusableFile } from '../config/tls-files.ts'
 import type { ClientTls } from '../api/client/client.ts'
-import { trusting } from '../base/net/trust.ts'
+import { trusting } from '../net/trust.ts'
 import { CliError } from './cli-error.ts'
 import { oncePerPipe } from './pipes.ts'
 

@@ -1,7 +1,7 @@
 import type { ApiResponse } from '../api/client/client.ts'
-import { printable } from '../base/syntax/printable.ts'
-import { warningsHeader, warningsIn } from '../base/warnings-header.ts'
-import { exactText } from '../base/syntax/exact-json.ts'
+import { printable } from '../formats/printable.ts'
+import { warningsHeader, warningsIn } from '../domain/warnings-header.ts'
+import { exactText } from '../formats/exact-json.ts'
 import type { AgentApi } from './agent-api.ts'
 import type { CliEnvironment } from './environment.ts'
 

@@ -1,7 +1,7 @@
 /** Chooses the addresses of an agent from its settings and the addresses of the host. */
 import { BlockList, isIP, isIPv4 } from 'node:net'
-import { isLoopback } from '../base/dial/loopback.ts'
-import { plainHost } from '../base/net/ip.ts'
+import { isLoopback } from '../net/dial/loopback.ts'
+import { plainHost } from '../base/ip.ts'
 import type { Expansion } from './address-template.ts'
 import { allAddressesOf, isOnContainerBridge, type Host, type HostAddress } from './host.ts'
 import { fillIn, type AddressUse } from './idle-interfaces.ts'

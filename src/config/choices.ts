@@ -6,7 +6,7 @@ import {
   replacedSettings,
   type ForeignSetting,
 } from './foreign-settings.ts'
-import { nearest } from '../base/syntax/nearest.ts'
+import { nearest } from '../formats/nearest.ts'
 import { isSecret } from './secrets.ts'
 import type { Setting } from './setting.ts'
 import { blocksAround, type Schema } from './settings.ts'

@@ -1,10 +1,10 @@
 /** Finds and reads configuration files in JSON and HCL, which have different file names. */
 import { readFileSync, readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { decodeText, parseJson } from '../base/text.ts'
+import { decodeText, parseJson } from '../formats/text.ts'
 import type { Choices } from './choices.ts'
-import { buildHcl, parseHcl } from '../base/syntax/hcl.ts'
-import { buildJson, keepMembers } from '../base/syntax/members.ts'
+import { buildHcl, parseHcl } from '../formats/hcl.ts'
+import { buildJson, keepMembers } from '../formats/members.ts'
 import { overriddenIn } from './overridden.ts'
 import { isObject, type Block } from './values.ts'
 

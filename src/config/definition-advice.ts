@@ -1,8 +1,8 @@
 /** Warnings about definitions that are accepted but may not do what was intended. */
 import { gatewayKinds, proxyKind } from '../records/proxy.ts'
 import { isAnyAddress } from '../consul-json/service.ts'
-import { labelFault } from '../base/rules/dns-label.ts'
-import { addressFault } from '../base/rules/service-address.ts'
+import { labelFault } from '../domain/dns-label.ts'
+import { addressFault } from '../domain/service-address.ts'
 import type { CheckDefinition } from '../ports/local-services.ts'
 
 interface ServiceFields {

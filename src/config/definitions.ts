@@ -1,6 +1,6 @@
 /** Services and checks in configuration files. They have the same format as registration requests. */
 import { defaultNamespaceSetting, reportUnnamed } from './namespace.ts'
-import { defaultNamespace, meshFault, namespaceFault } from '../base/rules/namespace.ts'
+import { defaultNamespace, meshFault, namespaceFault } from '../domain/namespace.ts'
 import { readServiceBody, serviceRegistration } from '../consul-json/agent-service-body.ts'
 import { checkDefinition, readCheckBody } from '../consul-json/check-body.ts'
 import { decodeTrusted, isVoid, type Reader } from '../records/decode.ts'

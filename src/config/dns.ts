@@ -1,6 +1,6 @@
 /** How this agent serves DNS. */
 import { isIP } from 'node:net'
-import { formatAddress, isAnyAddress, parseAddress, type Address } from '../base/net/address.ts'
+import { formatAddress, isAnyAddress, parseAddress, type Address } from '../base/address.ts'
 import { formatDurationMs, parseDurationMs } from '../base/duration.ts'
 import { withoutTrailing } from '../base/text-end.ts'
 import { readWords, warnOfEmptyParts } from './addresses.ts'

@@ -1,6 +1,6 @@
 /** Determines who can use this agent according to its configuration, and what may be open by mistake. */
-import { formatAddress, isAnyAddress, type Address } from '../base/net/address.ts'
-import { isLoopback } from '../base/dial/loopback.ts'
+import { formatAddress, isAnyAddress, type Address } from '../base/address.ts'
+import { isLoopback } from '../net/dial/loopback.ts'
 import { isPrivate } from './addresses.ts'
 import type { AgentConfig } from './config.ts'
 import { listenersFor } from './namespace-listeners.ts'

@@ -1,5 +1,5 @@
 /** Parses flags like Go programs: one or two dashes, `=` or a space, all before the first argument. */
-import { nearest } from '../base/syntax/nearest.ts'
+import { nearest } from '../formats/nearest.ts'
 import { combine, expected, readText, type Kind, type Value, type ValueOf } from './values.ts'
 
 export interface Flag {

@@ -1,6 +1,6 @@
 /** Gossip settings: timing, allowed networks and encryption keys. */
 import { formatDurationMs } from '../base/duration.ts'
-import { keyFault } from '../base/rules/gossip-key.ts'
+import { keyFault } from '../domain/gossip-key.ts'
 import type { Secret } from '../base/secret.ts'
 import { lanTiming, wanTiming } from '../gossip/core/timing.ts'
 import { negated, networks, secret } from './converters.ts'

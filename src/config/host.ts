@@ -1,5 +1,5 @@
 import { hostname, networkInterfaces } from 'node:os'
-import { system, type System } from '../base/system/system.ts'
+import { system, type System } from '../system/system.ts'
 import type { Variables } from './image-variables.ts'
 
 /** The properties of the host that the configuration depends on. */

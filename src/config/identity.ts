@@ -6,10 +6,10 @@ import { randomUUID } from 'node:crypto'
 import { mkdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { failure, RegistryError } from '../base/failure.ts'
-import { replaceFileSync } from '../base/files/replace-file.ts'
-import { isUuid } from '../base/rules/uuid.ts'
+import { replaceFileSync } from '../system/files/replace-file.ts'
+import { isUuid } from '../domain/uuid.ts'
 import type { AgentConfig } from './config.ts'
-import { system } from '../base/system/system.ts'
+import { system } from '../system/system.ts'
 
 /**
  * Creates the data directory if needed, and the ID at the first start. With `dev`, every call returns a new ID. Throws

@@ -1,5 +1,5 @@
 /** Settings for joining and leaving a cluster. */
-import { parseAddress } from '../base/net/address.ts'
+import { parseAddress } from '../base/address.ts'
 import { readWords, warnOfEmptyParts } from './addresses.ts'
 import { hideSecrets, isCloudSearch, readCloudSearch } from './clouds.ts'
 import { server } from './node.ts'

@@ -1,5 +1,5 @@
 /** Settings for the addresses and ports that this agent listens on and advertises. */
-import { isAnyAddress } from '../base/net/address.ts'
+import { isAnyAddress } from '../base/address.ts'
 import {
   chooseAdvertised,
   isSocket,

@@ -1,7 +1,7 @@
 /** Further ports, each for one namespace. Many clients cannot name a namespace, but all can be given a port. */
 import { isIP } from 'node:net'
-import { formatAddress, parseAddress, type Address } from '../base/net/address.ts'
-import { namespaceFault, namespacesMax } from '../base/rules/namespace.ts'
+import { formatAddress, parseAddress, type Address } from '../base/address.ts'
+import { namespaceFault, namespacesMax } from '../domain/namespace.ts'
 import { setting } from './setting.ts'
 
 const protocols = ['http', 'https', 'dns'] as const

@@ -1,5 +1,5 @@
 /** Which namespaces the agent's ordinary ports serve. */
-import { defaultNamespace, namespaceFault, type PortRule } from '../base/rules/namespace.ts'
+import { defaultNamespace, namespaceFault, type PortRule } from '../domain/namespace.ts'
 import type { Resolver } from './resolver.ts'
 import { rule, setting } from './setting.ts'
 

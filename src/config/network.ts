@@ -1,5 +1,5 @@
 /** IP addresses as numbers, in their networks. Pure. */
-import { formatIp as ipText, parseIpAsWritten } from '../base/net/ip.ts'
+import { formatIp as ipText, parseIpAsWritten } from '../base/ip.ts'
 
 export interface Network {
   readonly address: bigint

@@ -1,9 +1,9 @@
 /** Settings for the role and the identity of this agent, and for its process. */
 import { namespaceListenersSetting } from './namespace-listeners.ts'
 import { defaultNamespaceSetting, portRuleSetting } from './namespace.ts'
-import { labelFault } from '../base/rules/dns-label.ts'
-import { metadataFault, metadataPairsMax } from '../base/rules/metadata.ts'
-import { isUuid } from '../base/rules/uuid.ts'
+import { labelFault } from '../domain/dns-label.ts'
+import { metadataFault, metadataPairsMax } from '../domain/metadata.ts'
+import { isUuid } from '../domain/uuid.ts'
 import { consulVersion } from '../base/version.ts'
 import { negated } from './converters.ts'
 import { ui } from './http.ts'

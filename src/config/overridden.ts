@@ -1,6 +1,6 @@
 /** Finds the values in a configuration file that have no effect because the same file sets their name again. Pure. */
 import { isDeepStrictEqual } from 'node:util'
-import { Members, type Member } from '../base/syntax/members.ts'
+import { Members, type Member } from '../formats/members.ts'
 
 interface Rules {
   /** HCL joins repeated blocks and lists. JSON keeps only the last. */

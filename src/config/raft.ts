@@ -1,5 +1,5 @@
 /** Settings of the Raft group and of autopilot. */
-import { floorLevel, newestLevel } from '../base/format-level.ts'
+import { floorLevel, newestLevel } from '../domain/format-level.ts'
 import { rule, setting } from './setting.ts'
 
 const raftMultiplier = setting('performance.raft_multiplier', {

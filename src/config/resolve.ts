@@ -1,5 +1,5 @@
 /** Resolves all fields of the configuration, and checks the rules that concern several sections. */
-import { formatAddress } from '../base/net/address.ts'
+import { formatAddress } from '../base/address.ts'
 import { hostReadingsKey, schemaKey, type AgentConfig } from './config.ts'
 import { dangersOf } from './exposure.ts'
 import { asksNothing } from './foreign-settings.ts'

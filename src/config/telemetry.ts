@@ -1,5 +1,5 @@
 /** Settings for metrics: their names, and their destinations besides the API. */
-import { formatAddress, parseAddress, type Address } from '../base/net/address.ts'
+import { formatAddress, parseAddress, type Address } from '../base/address.ts'
 import type { Resolver } from './resolver.ts'
 import { rule, setting, type DebugFields, type Resolved } from './setting.ts'
 

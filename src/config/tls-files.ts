@@ -3,7 +3,7 @@ import type { KeyObject } from 'node:crypto'
 import { readdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { getBuiltinModule } from 'node:process'
-import { createTlsContext } from '../base/tls/sockets.ts'
+import { createTlsContext } from '../net/tls/sockets.ts'
 import type { TlsSettings } from '../ports/tls.ts'
 import type { TlsRules } from './tls.ts'
 

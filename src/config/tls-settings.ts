@@ -1,6 +1,6 @@
 /** The settings of TLS. `tls.ts` turns them into the rules for each type of connection. */
 import { isIP } from 'node:net'
-import { plainHost } from '../base/net/ip.ts'
+import { plainHost } from '../base/ip.ts'
 import { serverName } from '../rpc/agent-name.ts'
 import { readAddresses, warnOfEmptyParts } from './addresses.ts'
 import { domain } from './dns.ts'

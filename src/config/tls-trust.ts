@@ -1,6 +1,6 @@
 /** Checks whether agents with the same CAs would accept this agent's certificate. */
 import { X509Certificate } from 'node:crypto'
-import { handshakeWithItself, type Role } from '../base/tls/self-check.ts'
+import { handshakeWithItself, type Role } from '../net/tls/self-check.ts'
 import type { TlsSettings } from '../ports/tls.ts'
 import { checkServerName } from '../rpc/agent-name.ts'
 import { contextOptions } from '../rpc/tls-options.ts'

@@ -1,6 +1,6 @@
 /** The types of values for settings and flags, and how to read them from text and JSON. */
 import { parseDurationMs } from '../base/duration.ts'
-import { parseFlag } from '../base/syntax/parse-flag.ts'
+import { parseFlag } from '../formats/parse-flag.ts'
 
 export interface ValueOf {
   readonly boolean: boolean

@@ -1,8 +1,8 @@
 /** Watches: which data to follow, and what to run after a change. */
-import { defaultNamespace, namespaceFault } from '../base/rules/namespace.ts'
-import { withoutLogin } from '../base/net/without-login.ts'
+import { defaultNamespace, namespaceFault } from '../domain/namespace.ts'
+import { withoutLogin } from '../net/without-login.ts'
 import { formatDurationMs, parseDurationMs } from '../base/duration.ts'
-import { nearest } from '../base/syntax/nearest.ts'
+import { nearest } from '../formats/nearest.ts'
 import { reportUnnamed } from './namespace.ts'
 import type { Resolver } from './resolver.ts'
 import { setting } from './setting.ts'

@@ -1,9 +1,9 @@
 /** A service with its checks, as registered with an agent in a request or a configuration file. */
 import { isIP } from 'node:net'
-import { plainHost } from '../base/net/ip.ts'
+import { plainHost } from '../base/ip.ts'
 import type { ServiceRegistration } from '../ports/local-services.ts'
 import { failure } from '../base/failure.ts'
-import { metadataFault, metadataPairsMax } from '../base/rules/metadata.ts'
+import { metadataFault, metadataPairsMax } from '../domain/metadata.ts'
 import type { ServiceAddress, ServiceData } from '../state/records.ts'
 import { checkDefinition, readCheckBody } from './check-body.ts'
 import { each, flag, ignored, list, object, optional, single, text, type Reader } from '../records/decode.ts'

@@ -1,6 +1,6 @@
 import { forEachInSteps, isShort, runSteps, TimeSlice, type Steps } from '../base/steps.ts'
-import { growList, releaseList } from '../base/system/growing-lists.ts'
-import { memory } from '../base/system/memory.ts'
+import { growList, releaseList } from '../system/growing-lists.ts'
+import { memory } from '../system/memory.ts'
 import type { Pages } from '../state/reader.ts'
 
 export function encodeJson(value: unknown): Buffer {

@@ -1,7 +1,7 @@
 /** An instance of a service with its node, as JSON. */
 import { withNamespace } from './namespace.ts'
-import { maskedOutput } from '../base/rules/protected-status.ts'
-import type { ShownWeights } from '../base/rules/traffic.ts'
+import { maskedOutput } from '../domain/protected-status.ts'
+import type { ShownWeights } from '../domain/traffic.ts'
 import type { CheckRecord, CheckStatus, ServiceInstance } from '../state/records.ts'
 import { checkJson } from './check.ts'
 import { nodeJson, outerNodeJson } from './node.ts'

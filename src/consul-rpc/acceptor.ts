@@ -3,7 +3,7 @@ import { constants } from 'node:crypto'
 import type { Socket } from 'node:net'
 import type { Server, TlsOptions, TLSSocket } from 'node:tls'
 import type { Logger } from '../base/logger.ts'
-import { createTlsServer } from '../base/tls/sockets.ts'
+import { createTlsServer } from '../net/tls/sockets.ts'
 import type { Credentials } from '../rpc/credentials.ts'
 import { causeOf, clientOf, Refusals } from '../rpc/refusals.ts'
 

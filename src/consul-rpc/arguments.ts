@@ -10,7 +10,7 @@ import {
   type Fields,
   type Scope,
   type Value,
-} from '../base/msgpack/value.ts'
+} from '../formats/msgpack/value.ts'
 import { check } from '../records/check.ts'
 import { key as entry } from '../records/key.ts'
 import type { Fields as RecordFields } from '../records/record.ts'

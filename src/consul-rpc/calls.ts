@@ -1,5 +1,5 @@
 /** Handles the calls on one stream sequentially, as Consul servers do. */
-import { Malformed } from '../base/msgpack/malformed.ts'
+import { Malformed } from '../formats/msgpack/malformed.ts'
 import { Cancellation } from '../base/cancellation.ts'
 import {
   encodeValues,
@@ -9,11 +9,11 @@ import {
   textOf,
   type Fields,
   type Value,
-} from '../base/msgpack/value.ts'
+} from '../formats/msgpack/value.ts'
 import type { TurnQueue } from '../base/steps.ts'
-import { holdRequest, parsedFactor } from '../base/system/held-requests.ts'
-import type { MemoryPool } from '../base/system/memory.ts'
-import { countedBytesMin } from '../base/system/unread-answers.ts'
+import { holdRequest, parsedFactor } from '../system/held-requests.ts'
+import type { MemoryPool } from '../system/memory.ts'
+import { countedBytesMin } from '../system/unread-answers.ts'
 import type { Peer } from '../ports/request.ts'
 import { ValueReader } from './value-reader.ts'
 import type { ConsulLimits } from './limits.ts'

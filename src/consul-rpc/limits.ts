@@ -1,4 +1,4 @@
-import { heapShare } from '../base/system/heap-share.ts'
+import { heapShare } from '../system/heap-share.ts'
 
 /** Limits for connections of Consul agents. `limits.rpc_max_conns_per_client` limits their number. */
 export interface ConsulLimits {

@@ -2,7 +2,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { Cancellation } from '../base/cancellation.ts'
 import { failure } from '../base/failure.ts'
-import { numberOf } from '../base/msgpack/value.ts'
+import { numberOf } from '../formats/msgpack/value.ts'
 import type { Answer, Outcome } from './calls.ts'
 
 /** This error text makes agents retry even writes on another server. */

@@ -1,7 +1,7 @@
 /** Reads msgpack values from a stream. They are not framed, so their end must be found by parsing. */
-import { Malformed } from '../base/msgpack/malformed.ts'
-import { Reader } from '../base/msgpack/reader.ts'
-import { readValue, type Value } from '../base/msgpack/value.ts'
+import { Malformed } from '../formats/msgpack/malformed.ts'
+import { Reader } from '../formats/msgpack/reader.ts'
+import { readValue, type Value } from '../formats/msgpack/value.ts'
 
 const firstBytes = 4_096
 

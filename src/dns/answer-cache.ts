@@ -1,6 +1,6 @@
 /** Caches answers until the data they were built from changes. */
-import { heapShare } from '../base/system/heap-share.ts'
-import { memory, type Cache } from '../base/system/memory.ts'
+import { heapShare } from '../system/heap-share.ts'
+import { memory, type Cache } from '../system/memory.ts'
 import type { Answer } from './answer/answer.ts'
 import type { Directory } from './directory/directory.ts'
 import type { Found, Lookup } from './answer/lookup.ts'

@@ -1,7 +1,7 @@
 /** Determines which names DNS may answer: those that this agent's token may read. */
 import type { Authorizer, Caller, Callers } from '../ports/access.ts'
 import type { Clock } from '../base/clock.ts'
-import type { Condition } from '../base/condition.ts'
+import type { Condition } from '../domain/condition.ts'
 import { UnconfirmedError } from '../base/unconfirmed-error.ts'
 
 interface RightsParts {

@@ -1,6 +1,6 @@
 /** The only list of features. They start in this order and stop in reverse order. */
 import { namespaces } from './namespaces/feature.ts'
-import { coreMetrics, type AllMetrics } from '../base/metrics.ts'
+import { coreMetrics, type AllMetrics } from '../domain/metrics.ts'
 import { schemaOf } from '../config/settings.ts'
 import { acl } from './acl/feature.ts'
 import { adoptions } from './adoptions/feature.ts'

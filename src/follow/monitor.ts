@@ -1,6 +1,6 @@
 /** Turns the failures of all loops of an agent into conditions. */
 import type { Clock } from '../base/clock.ts'
-import type { Condition } from '../base/condition.ts'
+import type { Condition } from '../domain/condition.ts'
 import { Listeners } from '../base/listeners.ts'
 import { isDenial } from '../base/reply-error.ts'
 import type { Stop } from '../base/stop.ts'

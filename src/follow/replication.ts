@@ -1,7 +1,7 @@
 /** Copies tables from the primary datacenter while this server leads another one. Each table has a loop of its own. */
 import { exponentialBackoff } from '../base/backoff.ts'
 import { Cancellation } from '../base/cancellation.ts'
-import type { Condition } from '../base/condition.ts'
+import type { Condition } from '../domain/condition.ts'
 import { failure, isFailure } from '../base/failure.ts'
 import { pause } from '../base/pause.ts'
 import { stopAll, type Stop } from '../base/stop.ts'

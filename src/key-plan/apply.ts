@@ -1,7 +1,7 @@
 /** Writes a plan with check-and-set, and finds out what became of it. */
-import { expiryGuard } from '../base/rules/key-expiry.ts'
-import { keyPath } from '../base/rules/key-path.ts'
-import { parseExact } from '../base/syntax/exact-json.ts'
+import { expiryGuard } from '../domain/key-expiry.ts'
+import { keyPath } from '../domain/key-path.ts'
+import { parseExact } from '../formats/exact-json.ts'
 import { fitsNoTransaction, impossibleIndex, operationsMax, operationsOf } from './batches.ts'
 import { isSame, storedKeyOf, type Content, type KeyJson, type StoredKey } from './content.ts'
 import type { Edit } from './plan.ts'

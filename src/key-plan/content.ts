@@ -1,5 +1,5 @@
 /** What a key contains, in a form that Node.js and browsers share. */
-import { semaphoreFlags } from '../base/rules/semaphore.ts'
+import { semaphoreFlags } from '../domain/semaphore.ts'
 
 export interface Content {
   readonly value: Uint8Array

@@ -1,7 +1,7 @@
 /** Reads the output of `kv export`, or of `GET /v1/kv?recurse`. */
 import { parseDurationMs } from '../base/duration.ts'
-import { isExpiry } from '../base/rules/key-expiry.ts'
-import { parseMerging } from '../base/syntax/members.ts'
+import { isExpiry } from '../domain/key-expiry.ts'
+import { parseMerging } from '../formats/members.ts'
 import { fromBase64, isLock } from './content.ts'
 import type { SourceEntry } from './plan.ts'
 import { faultAt, type Fault } from './problem.ts'

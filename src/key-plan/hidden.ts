@@ -5,7 +5,7 @@
  * in another datacenter. A sync from there would take the hidden keys for absent, and prune them from its
  * target. Proconsul marks the listing of a local token, but Consul does not.
  */
-import { keyPath } from '../base/rules/key-path.ts'
+import { keyPath } from '../domain/key-path.ts'
 import type { KeyReply, Send } from './apply.ts'
 
 export interface Caller {

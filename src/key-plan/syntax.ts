@@ -1,5 +1,5 @@
 /** Checks the syntax of values. Each parser is loaded at its first use. */
-import { looksLikeUtf16 } from '../base/text.ts'
+import { looksLikeUtf16 } from '../formats/text.ts'
 import { faultAt, type Fault } from './problem.ts'
 
 export const formats = ['json', 'jsonc', 'yaml', 'toml', 'xml', 'none'] as const

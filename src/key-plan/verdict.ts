@@ -1,5 +1,5 @@
 /** Judges a change by the health of services over time. */
-import { realStatus } from '../base/rules/protected-status.ts'
+import { realStatus } from '../domain/protected-status.ts'
 
 /** A row of `GET /v1/health/service`. */
 export interface InstanceJson {

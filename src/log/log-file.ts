@@ -7,8 +7,8 @@ import { readdir, rename, rm } from 'node:fs/promises'
 import { basename, dirname, extname, join, sep } from 'node:path'
 import { promisify } from 'node:util'
 import type { LogFileConfig } from '../config/log.ts'
-import { LineWriter } from '../base/files/line-writer.ts'
-import { isDiskFull } from '../base/files/write-queue.ts'
+import { LineWriter } from '../system/files/line-writer.ts'
+import { isDiskFull } from '../system/files/write-queue.ts'
 
 const [openFile, statFile, closeFile] = [promisify(open), promisify(fstat), promisify(close)]
 const mode = 0o640

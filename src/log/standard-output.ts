@@ -1,5 +1,5 @@
 import { fstatSync } from 'node:fs'
-import { LineWriter } from '../base/files/line-writer.ts'
+import { LineWriter } from '../system/files/line-writer.ts'
 import { writeWhileRead } from './unread.ts'
 
 /**

@@ -1,7 +1,7 @@
 /** Sends the log to syslog with the program `logger`, which every Unix has. */
 import type { Socket } from 'node:net'
 import type { LogLevel } from '../base/logger.ts'
-import { childProcess } from '../base/system/child-process.ts'
+import { childProcess } from '../system/child-process.ts'
 import { writeWhileRead } from './unread.ts'
 
 interface SyslogParts {

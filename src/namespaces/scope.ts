@@ -1,7 +1,7 @@
 /** The tools for the parts of one namespace, which come and go while the agent runs. */
 import type { Conditions } from '../agent/telemetry/conditions.ts'
 import type { Telemetry } from '../agent/telemetry/telemetry.ts'
-import type { Condition } from '../base/condition.ts'
+import type { Condition } from '../domain/condition.ts'
 import { Shutdown } from '../base/shutdown.ts'
 import type { ConditionSink } from '../ports/conditions.ts'
 import type { Tools } from '../ports/tools.ts'

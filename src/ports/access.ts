@@ -1,5 +1,5 @@
 /** The permissions of callers, according to the rules of Consul's access control. */
-import { defaultNamespace } from '../base/rules/namespace.ts'
+import { defaultNamespace } from '../domain/namespace.ts'
 
 /** Resources without names, such as `acl` and `operator`, are checked with an empty name. */
 export type Resource =

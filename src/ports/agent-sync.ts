@@ -1,7 +1,7 @@
 /**
  * What an agent and the leader exchange besides registrations. See "The sync" in src/agent/local/DESIGN.md.
  */
-import type { Ending } from '../base/rules/ending.ts'
+import type { Ending } from '../domain/ending.ts'
 
 export const ticketPath = '/v1/internal/sync/ticket'
 export const inventoryPath = '/v1/internal/sync/inventory'

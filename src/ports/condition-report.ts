@@ -1,8 +1,8 @@
 /** What an agent reports to the leader about its conditions. Each report replaces the previous one. */
-import { conditionTable } from '../base/condition-table.ts'
-import { partsOf, type Condition, type ConditionPart, type PeerPart } from '../base/condition.ts'
+import { conditionTable } from '../domain/condition-table.ts'
+import { partsOf, type Condition, type ConditionPart, type PeerPart } from '../domain/condition.ts'
 import { failure } from '../base/failure.ts'
-import { defaultNamespace, namespaceFault, namespacesMax } from '../base/rules/namespace.ts'
+import { defaultNamespace, namespaceFault, namespacesMax } from '../domain/namespace.ts'
 import { apiRequest, type ApiRequest } from './request.ts'
 import type { Reporter } from './conditions.ts'
 

@@ -1,6 +1,6 @@
 /** How an agent's components report their problems. */
-import type { Severity } from '../base/condition-table.ts'
-import type { Condition, ConditionCode } from '../base/condition.ts'
+import type { Severity } from '../domain/condition-table.ts'
+import type { Condition, ConditionCode } from '../domain/condition.ts'
 
 export interface NodeCondition extends Condition {
   readonly node: string

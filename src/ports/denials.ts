@@ -1,6 +1,6 @@
 /** What an agent records when access control refuses a request, or leaves its result empty. */
 import { failure, unknownAccessorId, type RegistryError } from '../base/failure.ts'
-import { defaultNamespace } from '../base/rules/namespace.ts'
+import { defaultNamespace } from '../domain/namespace.ts'
 import { namespaceOfRight, type Caller, type ListedResource, type Origin, type Use } from './access.ts'
 
 /** With `trial`, the request was allowed, but only because of trial mode. */

@@ -1,5 +1,5 @@
 /** The services and checks registered with this agent, which is the source of truth for its node. */
-import type { Ending } from '../base/rules/ending.ts'
+import type { Ending } from '../domain/ending.ts'
 import type { CheckData, CheckStatus, ServiceData } from '../state/records.ts'
 import type { TlsSettings } from './tls.ts'
 

@@ -1,5 +1,5 @@
 /** The metrics that an agent measured. */
-import type { Labels } from '../base/metrics.ts'
+import type { Labels } from '../domain/metrics.ts'
 
 /** The metrics of the last complete interval, and since the start. */
 export interface MetricReport {

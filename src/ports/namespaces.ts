@@ -1,5 +1,5 @@
 /** The namespaces of a server, for the few parts that cover all of them. */
-import { defaultNamespace } from '../base/rules/namespace.ts'
+import { defaultNamespace } from '../domain/namespace.ts'
 import type { Stop } from '../base/stop.ts'
 import type { StateReader } from '../state/index.ts'
 import type { Registry } from './registry.ts'

@@ -1,6 +1,6 @@
 /** The replicated registry, as API handlers see it. */
 import type { Author } from '../state/author.ts'
-import type { KeyReport, KeyTask } from '../base/rules/gossip-key.ts'
+import type { KeyReport, KeyTask } from '../domain/gossip-key.ts'
 import type { Command, CommandResult } from '../state/commands/command.ts'
 import type {} from '../state/snapshot/losses.ts'
 import type { StateReader } from '../state/reader.ts'

@@ -1,5 +1,5 @@
 /** An API request is plain data, so it can be handled here or sent to another agent unchanged. */
-import type { PortRule } from '../base/rules/namespace.ts'
+import type { PortRule } from '../domain/namespace.ts'
 import type { PeerCertificate } from 'node:tls'
 import { Cancellation } from '../base/cancellation.ts'
 import { codeHeader, codeOf } from '../base/error-code.ts'

@@ -1,5 +1,5 @@
 /** The agent itself, for `/v1/agent/{self,leave,reload}`. */
-import type { Coordinate } from '../base/coordinate.ts'
+import type { Coordinate } from '../domain/coordinate.ts'
 
 export interface AgentSelf {
   readonly nodeName: string

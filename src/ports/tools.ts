@@ -1,6 +1,6 @@
 import type { Clock } from '../base/clock.ts'
 import type { Logger } from '../base/logger.ts'
-import type { Metrics } from '../base/metrics.ts'
+import type { Metrics } from '../domain/metrics.ts'
 import type { Random } from '../base/random.ts'
 import type { FollowMonitor } from './follow-monitor.ts'
 

@@ -1,5 +1,5 @@
 /** Errors of the stores that a server survives. Any other error stops it. */
-import { isOverQuota } from '../base/files/disk-space.ts'
+import { isOverQuota } from '../system/files/disk-space.ts'
 
 export type Shortage = 'disk-full' | 'out-of-files'
 

@@ -1,5 +1,5 @@
 /** Tokens, and what grants them permissions. Fields have the same meaning as in Consul. */
-import { fieldsOf, textOf } from '../base/msgpack/value.ts'
+import { fieldsOf, textOf } from '../formats/msgpack/value.ts'
 import * as decode from './decode.ts'
 import { field, internal, optional, record, stamps, within } from './record.ts'
 import {

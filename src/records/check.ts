@@ -1,6 +1,6 @@
 /** The result of a health check in the catalog. */
 import { formatDurationMs } from '../base/duration.ts'
-import { fieldsOf, mapFields, numberOf, plain, valueOf } from '../base/msgpack/value.ts'
+import { fieldsOf, mapFields, numberOf, plain, valueOf } from '../formats/msgpack/value.ts'
 import { asSent } from './as-sent.ts'
 import { toMsgpack } from './convert.ts'
 import { object } from './decode.ts'

@@ -1,5 +1,5 @@
 /** Converts the JSON of a record to another form without reading it, so that fields beside the declared ones pass unchanged. */
-import { mapFields } from '../base/msgpack/value.ts'
+import { mapFields } from '../formats/msgpack/value.ts'
 import { base64, isObject, milliseconds, time, type Shape, type Type } from './types.ts'
 
 export type Convert = (json: unknown) => unknown

@@ -1,5 +1,5 @@
 /** A network coordinate. Its type is in `base`, because gossip computes with it. */
-import type { Coordinate } from '../base/coordinate.ts'
+import type { Coordinate } from '../domain/coordinate.ts'
 import { field, record, type RecordType } from './record.ts'
 import { list, real } from './types.ts'
 

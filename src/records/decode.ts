@@ -6,11 +6,11 @@
  *   and unknown fields are ignored
  */
 import { parseDurationMs } from '../base/duration.ts'
-import { exactText } from '../base/syntax/exact-json.ts'
-import { jsonExcess } from '../base/syntax/json-limits.ts'
-import { mergeMembers, parseMerging, type Member } from '../base/syntax/members.ts'
+import { exactText } from '../formats/exact-json.ts'
+import { jsonExcess } from '../formats/json-limits.ts'
+import { mergeMembers, parseMerging, type Member } from '../formats/members.ts'
 import { failure } from '../base/failure.ts'
-import { looksLikeUtf16 } from '../base/text.ts'
+import { looksLikeUtf16 } from '../formats/text.ts'
 
 /**
  * Converts a parsed JSON value to our type. `at` is its path, such as `Service.Port`, for the `DecodeError` that strict

@@ -6,7 +6,7 @@ import {
   scopeFields,
   type Fields as Packed,
   type Value,
-} from '../base/msgpack/value.ts'
+} from '../formats/msgpack/value.ts'
 import * as decode from './decode.ts'
 import { count, isObject, type Shape, type Type } from './types.ts'
 

@@ -1,6 +1,6 @@
 /** An instance of a service in the catalog. */
-import type { ShownWeights } from '../base/rules/traffic.ts'
-import { parseExact } from '../base/syntax/exact-json.ts'
+import type { ShownWeights } from '../domain/traffic.ts'
+import { parseExact } from '../formats/exact-json.ts'
 import { asSent } from './as-sent.ts'
 import { membersOf, small } from './decode.ts'
 import { serviceConnect, serviceProxy, unlessZero } from './proxy.ts'

@@ -12,7 +12,7 @@ import {
   valueOf,
   valueOfUnixMs,
   type Value,
-} from '../base/msgpack/value.ts'
+} from '../formats/msgpack/value.ts'
 import * as decode from './decode.ts'
 
 export interface Type<T> {

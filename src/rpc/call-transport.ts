@@ -1,8 +1,8 @@
 /** Finds the HTTP/2 stream below a call of this process. grpc-js reports only whole messages, and hides its socket. */
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import type { ClientHttp2Stream, Http2Session, OutgoingHttpHeaders } from 'node:http2'
-import { rawSocketOf } from '../base/node-internals/sockets.ts'
-import { processLocal } from '../base/system/process-local.ts'
+import { rawSocketOf } from '../system/node-internals/sockets.ts'
+import { processLocal } from '../base/process-local.ts'
 
 /** Node.js publishes every stream that an HTTP/2 client of this process opens, with its headers. */
 const channel = 'http2.client.stream.created'

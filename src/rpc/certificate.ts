@@ -2,7 +2,7 @@
 import { createHash, createPublicKey, randomBytes, type KeyObject, X509Certificate } from 'node:crypto'
 import { AsnConvert, OctetString } from '@peculiar/asn1-schema'
 import * as x509 from '@peculiar/asn1-x509'
-import { signatureOf } from '../base/tls/keys.ts'
+import { signatureOf } from '../net/tls/keys.ts'
 
 /** The parts of a name, such as the common name, by their usual abbreviations. */
 export type CertificateName = Readonly<Partial<Record<keyof typeof nameParts, string>>>

@@ -4,7 +4,7 @@
  */
 import type { Socket } from 'node:net'
 import { paceClose } from './paced-close.ts'
-import { rawSocketOf } from '../base/node-internals/sockets.ts'
+import { rawSocketOf } from '../system/node-internals/sockets.ts'
 
 export interface HandshakeLimits {
   /** Handshakes in progress. Their peers may all respond at the same moment, so this bounds the work of one turn. */

@@ -4,9 +4,9 @@
  * they have the new key, and keep the older ones.
  */
 import { X509Certificate } from 'node:crypto'
-import { parseAddress, type Address } from '../base/net/address.ts'
-import { dial } from '../base/dial/connect.ts'
-import { connectTls } from '../base/tls/sockets.ts'
+import { parseAddress, type Address } from '../base/address.ts'
+import { dial } from '../net/dial/connect.ts'
+import { connectTls } from '../net/tls/sockets.ts'
 import { fingerprintOf } from './agent-name.ts'
 import type { OpenedCall } from './credentials.ts'
 import type { RingIdentity } from './ring-identity.ts'

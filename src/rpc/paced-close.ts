@@ -3,8 +3,8 @@
  * them restarts, which would delay Raft's heartbeats as a storm of handshakes does.
  */
 import type { Socket } from 'node:net'
-import { deferClosing } from '../base/node-internals/sockets.ts'
-import { processLocal } from '../base/system/process-local.ts'
+import { deferClosing } from '../system/node-internals/sockets.ts'
+import { processLocal } from '../base/process-local.ts'
 
 const stepsPerTurn = 32
 

@@ -1,6 +1,6 @@
 /** Logs which clients were rejected at a port and why, because only the server knows the reason. */
 import type { TLSSocket } from 'node:tls'
-import { rawSocketOf } from '../base/node-internals/sockets.ts'
+import { rawSocketOf } from '../system/node-internals/sockets.ts'
 import type { Logger } from '../base/logger.ts'
 
 /** Clients that are rejected usually retry repeatedly, so identical messages are logged once in this time. */

@@ -2,8 +2,8 @@
 import type { KeyObject } from 'node:crypto'
 import type { SecureContext } from 'node:tls'
 import { Listeners } from '../base/listeners.ts'
-import { newKeyPair } from '../base/tls/keys.ts'
-import { createTlsContext } from '../base/tls/sockets.ts'
+import { newKeyPair } from '../net/tls/keys.ts'
+import { createTlsContext } from '../net/tls/sockets.ts'
 import { agentName, type PoolName } from './agent-name.ts'
 import { deriveAuthority, issueFrom, type DerivedAuthority } from './derived-authority.ts'
 

@@ -1,5 +1,5 @@
 import type { SecureContextOptions } from 'node:tls'
-import { trusting } from '../base/net/trust.ts'
+import { trusting } from '../net/trust.ts'
 import type { TlsSettings } from '../ports/tls.ts'
 
 /** Converts the configured certificates and rules for Node.js. */

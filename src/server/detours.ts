@@ -3,9 +3,9 @@
  * A firewall can cut off a single server, and gossip does not notice: the others vouch for everybody.
  */
 import type { Clock } from '../base/clock.ts'
-import type { Condition } from '../base/condition.ts'
+import type { Condition } from '../domain/condition.ts'
 import { failure } from '../base/failure.ts'
-import { level11 } from '../base/format-level.ts'
+import { level11 } from '../domain/format-level.ts'
 import type { Stop } from '../base/stop.ts'
 import { withTimeout } from '../base/timeout.ts'
 import type { AgentLink } from '../agent/link/index.ts'

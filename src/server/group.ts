@@ -1,5 +1,5 @@
 /** This server's Raft node, with the parts that watch and change its group. */
-import { formatAddress } from '../base/net/address.ts'
+import { formatAddress } from '../base/address.ts'
 import type { Shutdown } from '../base/shutdown.ts'
 import type { RaftServer } from '../raft/index.ts'
 import { Agreement } from './raft-group/agreement/agreement.ts'

@@ -4,8 +4,8 @@
  */
 import type { Clock } from '../base/clock.ts'
 import { failure } from '../base/failure.ts'
-import { smallBodyBytesMax } from '../base/system/held-requests.ts'
-import { memory } from '../base/system/memory.ts'
+import { smallBodyBytesMax } from '../system/held-requests.ts'
+import { memory } from '../system/memory.ts'
 import type { RaftServer, RaftStatus } from '../raft/index.ts'
 import { Attempts, LinkLost, Stamps, type AgentLink, type ForwardingHealth } from '../agent/link/index.ts'
 import {

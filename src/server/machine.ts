@@ -1,6 +1,6 @@
 import type { Stores } from '../state/namespaces/stores.ts'
 import { envelopeOf } from '../state/namespaces/envelope.ts'
-import { memory } from '../base/system/memory.ts'
+import { memory } from '../system/memory.ts'
 import {
   authorOf,
   decodeCommand,

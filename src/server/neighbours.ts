@@ -2,7 +2,7 @@
  * Keeps the servers of this datacenter together in the WAN pool. It is enough to join one of them to another
  * datacenter.
  */
-import { formatAddress } from '../base/net/address.ts'
+import { formatAddress } from '../base/address.ts'
 import { stopAll, type Stop } from '../base/stop.ts'
 import type { GossipPool, PoolMember } from '../gossip/index.ts'
 import type { Joiner, Missing } from '../agent/membership/joiner.ts'

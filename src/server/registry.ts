@@ -5,7 +5,7 @@ import type { Stores } from '../state/namespaces/stores.ts'
 import type { Clock } from '../base/clock.ts'
 import { Listeners } from '../base/listeners.ts'
 import { failure, isFailure } from '../base/failure.ts'
-import type { Meter } from '../base/metrics.ts'
+import type { Meter } from '../domain/metrics.ts'
 import type { RaftServer } from '../raft/index.ts'
 import {
   type Command,

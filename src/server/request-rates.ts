@@ -2,11 +2,11 @@
 import type { Clock } from '../base/clock.ts'
 import { failure } from '../base/failure.ts'
 import type { Logger } from '../base/logger.ts'
-import type { Metrics } from '../base/metrics.ts'
+import type { Metrics } from '../domain/metrics.ts'
 import type { Limits } from '../config/limits.ts'
 import { type ClassifiedHandler, needsLeader } from '../ports/route.ts'
 import { replyOf } from '../ports/request.ts'
-import { TokenBucket } from '../agent/token-bucket.ts'
+import { TokenBucket } from '../base/token-bucket.ts'
 
 interface RateParts {
   readonly clock: Clock

@@ -4,7 +4,7 @@
  */
 import type { Clock } from '../base/clock.ts'
 import { failure } from '../base/failure.ts'
-import type { Condition } from '../base/condition.ts'
+import type { Condition } from '../domain/condition.ts'
 import { type ApiReply, hadNoEffect, replyOf } from '../ports/request.ts'
 import {
   type ClassifiedHandler,

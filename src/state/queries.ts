@@ -1,4 +1,4 @@
-import type { Coordinate } from '../base/coordinate.ts'
+import type { Coordinate } from '../domain/coordinate.ts'
 import type { AccessReader } from './access.ts'
 import { accessReader } from './access-reader.ts'
 import type { Catalog } from './catalog/catalog.ts'

@@ -1,5 +1,5 @@
 /** The records of the registry. `src/records` declares those that Consul has too. */
-import type { Coordinate } from '../base/coordinate.ts'
+import type { Coordinate } from '../domain/coordinate.ts'
 import type { CheckRecord, CheckStatus } from '../records/check.ts'
 import type { NodeRecord } from '../records/node.ts'
 import type { ServiceRecord } from '../records/service.ts'

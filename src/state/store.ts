@@ -1,5 +1,5 @@
-import { newestLevel } from '../base/format-level.ts'
-import { level11 } from '../base/format-level.ts'
+import { newestLevel } from '../domain/format-level.ts'
+import { level11 } from '../domain/format-level.ts'
 import { invariant } from '../base/invariant.ts'
 import type { Author } from './author.ts'
 import { Changes } from './changes.ts'

@@ -1,7 +1,7 @@
 /** The requests of a watch, and the form in which its handler receives the responses. */
 import type { Subject, Watch } from '../config/watches.ts'
-import { exactText, parseExact } from '../base/syntax/exact-json.ts'
-import { keyPath } from '../base/rules/key-path.ts'
+import { exactText, parseExact } from '../formats/exact-json.ts'
+import { keyPath } from '../domain/key-path.ts'
 
 export type WatchQuery = Pick<Watch, 'subject' | 'datacenter' | 'stale'>
 

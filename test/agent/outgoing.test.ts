@@ -3,7 +3,7 @@ import { afterEach, expect, test, vi } from 'vitest'
 import { askEngine, engineAddress } from '../../src/agent/local/docker-engine.ts'
 import { runHandler } from '../../src/agent/programs/watch-handlers.ts'
 import { fetchJson } from '../../src/features/acl/login/fetch-json.ts'
-import { aServer, hostA, hostB, redirecting } from '../base/http/servers.ts'
+import { aServer, hostA, hostB, redirecting } from '../net/http/servers.ts'
 import { runWith } from '../cli/fake-environment.ts'
 import { httpCheck, resultOf } from './local/probes/result-of.ts'
 

@@ -1,7 +1,7 @@
 /** Agents of Consul compare their records with those in the catalog, and register again what differs. */
 import * as fc from 'fast-check'
 import { beforeEach, expect, test } from 'vitest'
-import { newestLevel } from '../../src/base/format-level.ts'
+import { newestLevel } from '../../src/domain/format-level.ts'
 import { exactHeader } from '../../src/ports/route.ts'
 import { tokens } from '../support/access-control.ts'
 import { ask, registryWorld, type RegistryWorld } from '../support/api-world.ts'

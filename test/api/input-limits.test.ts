@@ -1,10 +1,10 @@
 /** Counts in requests have limits, which are checked before anything is built. */
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { Reader } from '../../src/base/msgpack/reader.ts'
-import { jsonExcess, jsonLimits } from '../../src/base/syntax/json-limits.ts'
+import { Reader } from '../../src/formats/msgpack/reader.ts'
+import { jsonExcess, jsonLimits } from '../../src/formats/json-limits.ts'
 import { decodeTrusted, list, text } from '../../src/records/decode.ts'
-import { readValue } from '../../src/base/msgpack/value.ts'
+import { readValue } from '../../src/formats/msgpack/value.ts'
 import { aclWorld } from '../support/acl-world.ts'
 import { agentWorld } from '../support/agent-world.ts'
 import { ask, registryWorld } from '../support/api-world.ts'

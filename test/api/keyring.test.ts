@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest'
 import type { KeyedPool } from '../../src/ports/registry.ts'
 import { type ApiHandler, apiRequest } from '../../src/ports/request.ts'
 import { routedHeader } from '../../src/ports/route.ts'
-import type { KeyReport, KeyTask } from '../../src/base/rules/gossip-key.ts'
+import type { KeyReport, KeyTask } from '../../src/domain/gossip-key.ts'
 import { ask, isForLeader, registryWorld } from '../support/api-world.ts'
 
 const path = '/v1/operator/keyring'

@@ -1,6 +1,6 @@
 /** Versions of keys name the token that wrote them. */
 import { expect, test } from 'vitest'
-import { floorLevel } from '../../src/base/format-level.ts'
+import { floorLevel } from '../../src/domain/format-level.ts'
 import { entryOf, stateMachine } from '../../src/server/machine.ts'
 import { authorFrom } from '../../src/state/author.ts'
 import type { Command, StateStore } from '../../src/state/index.ts'

@@ -1,7 +1,7 @@
 /** A secret that was overwritten or deleted is hidden from readers, and a purge erases it. */
 import { expect, test } from 'vitest'
 import { Cancellation } from '../../src/base/cancellation.ts'
-import { level11 } from '../../src/base/format-level.ts'
+import { level11 } from '../../src/domain/format-level.ts'
 import { aclWorld, management } from '../support/acl-world.ts'
 
 /** Long enough for the server to keep an encoded answer that contains it. */

@@ -2,9 +2,9 @@
 import { Readable, Writable } from 'node:stream'
 import { expect, test } from 'vitest'
 import { pump, type Exchange } from '../../src/api/http/exchange.ts'
-import { MiB } from '../../src/base/syntax/bytes.ts'
-import { memory, type Release } from '../../src/base/system/memory.ts'
-import { holdAnswer } from '../../src/base/system/unread-answers.ts'
+import { MiB } from '../../src/formats/bytes.ts'
+import { memory, type Release } from '../../src/system/memory.ts'
+import { holdAnswer } from '../../src/system/unread-answers.ts'
 import { encodeRows } from '../../src/consul-json/encode.ts'
 import { exhaustMemory } from '../support/memory-account.ts'
 

@@ -1,8 +1,8 @@
 /** Services with `Ports`, in the catalog, the log, snapshots and DNS. */
 import { expect, test } from 'vitest'
 import { service as consulService } from '../../src/archive/consul/catalog-records.ts'
-import { Reader } from '../../src/base/msgpack/reader.ts'
-import { encodeValues, readValue } from '../../src/base/msgpack/value.ts'
+import { Reader } from '../../src/formats/msgpack/reader.ts'
+import { encodeValues, readValue } from '../../src/formats/msgpack/value.ts'
 import { readService } from '../../src/consul-json/service.ts'
 import { decodeCommand, encodeCommand, type Command } from '../../src/state/index.ts'
 import { addressesIn, dnsWorld } from '../dns/dns-world.ts'

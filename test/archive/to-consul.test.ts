@@ -2,11 +2,11 @@
 import { hash } from 'node:crypto'
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { newestLevel } from '../../src/base/format-level.ts'
+import { newestLevel } from '../../src/domain/format-level.ts'
 import { Conversion, inConsulFormat, isConsulSnapshot } from '../../src/archive/consul/index.ts'
 import { RecordStream } from '../../src/archive/consul/record-stream.ts'
 import { types } from '../../src/archive/consul/record-types.ts'
-import { fieldsOf, textOf as textIn, type Fields } from '../../src/base/msgpack/value.ts'
+import { fieldsOf, textOf as textIn, type Fields } from '../../src/formats/msgpack/value.ts'
 import { readSnapshot, type Command, type ListedRecord } from '../../src/state/index.ts'
 import { anyCommand } from '../state/any-command.ts'
 import {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { emptyReply } from '../../src/api/replies.ts'
 import { silentLogger } from '../../src/base/logger.ts'
-import { silentMetrics } from '../../src/base/metrics.ts'
+import { silentMetrics } from '../../src/domain/metrics.ts'
 import { agentLayers, clientLayers, ownLayers, serverLayers } from '../../src/boot/layers.ts'
 import type { ClassifiedHandler, Layer } from '../../src/ports/route.ts'
 import { memoryTokens } from '../support/agent-tokens.ts'

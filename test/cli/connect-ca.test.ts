@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { aServer } from '../base/http/servers.ts'
+import { aServer } from '../net/http/servers.ts'
 import { runWith } from './fake-environment.ts'
 
 test('set-config names the place of broken JSON, and does not quote the key', async () => {

@@ -1,7 +1,7 @@
 /** No message prints the password of an address. */
 import { expect, test } from 'vitest'
 import { targetOf } from '../../sdk/src/transport/settings.ts'
-import { withoutLogin } from '../../src/base/net/without-login.ts'
+import { withoutLogin } from '../../src/net/without-login.ts'
 import { runWith } from './fake-environment.ts'
 
 const closed = '127.0.11.11:1'

@@ -14,7 +14,7 @@ import { tmpdir, totalmem } from 'node:os'
 import { dirname, join } from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
-import { readAtStart } from '../../src/base/application-variables.ts'
+import { readAtStart } from '../../src/system/application-variables.ts'
 import { commandTable } from '../../src/cli/command-table.ts'
 import { RecordedAgent, runWith } from './fake-environment.ts'
 

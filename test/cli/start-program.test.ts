@@ -2,7 +2,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { fromPs, ownProcess } from '../../src/base/system/process-table.ts'
+import { fromPs, ownProcess } from '../../src/system/process-table.ts'
 import { startProgram } from '../../src/cli/program.ts'
 import { eventually } from '../support/eventually.ts'
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { fillIn } from '../../src/config/idle-interfaces.ts'
-import { defaultRoute } from '../../src/base/system/posix.ts'
+import { defaultRoute } from '../../src/system/posix.ts'
 import { thisHost, type Host } from '../../src/config/host.ts'
 
 const host: Host = {

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { unusableIpv6 } from '../../src/base/system/idle-addresses.ts'
+import { unusableIpv6 } from '../../src/system/idle-addresses.ts'
 import type { Host } from '../../src/config/host.ts'
 import { loadConfig } from '../../src/config/load.ts'
 import { schema } from '../../src/features/features.ts'

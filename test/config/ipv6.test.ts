@@ -1,6 +1,6 @@
 /** Each notation of an address, in each setting that takes one. */
 import { describe, expect, test } from 'vitest'
-import { parseAddress } from '../../src/base/net/address.ts'
+import { parseAddress } from '../../src/base/address.ts'
 import { loadConfig } from '../../src/config/load.ts'
 import { schema } from '../../src/features/features.ts'
 

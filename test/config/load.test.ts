@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { newestLevel } from '../../src/base/format-level.ts'
+import { newestLevel } from '../../src/domain/format-level.ts'
 import { hostReadingsKey, schemaKey, type AgentConfig } from '../../src/config/config.ts'
 import type { Host } from '../../src/config/host.ts'
 import { loadConfig } from '../../src/config/load.ts'

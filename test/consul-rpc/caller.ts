@@ -1,8 +1,8 @@
 /** Calls a server as Consul's client agents do: byte 4, yamux, msgpack. */
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
-import { Malformed } from '../../src/base/msgpack/malformed.ts'
-import { Reader } from '../../src/base/msgpack/reader.ts'
+import { Malformed } from '../../src/formats/msgpack/malformed.ts'
+import { Reader } from '../../src/formats/msgpack/reader.ts'
 import { encodeHead, flags, FrameReader, kinds, type Frame } from '../../src/consul-rpc/yamux/frames.ts'
 import {
   encodeValues,
@@ -11,7 +11,7 @@ import {
   textOf,
   type Fields,
   type Value,
-} from '../../src/base/msgpack/value.ts'
+} from '../../src/formats/msgpack/value.ts'
 
 export interface Reply {
   readonly error: string

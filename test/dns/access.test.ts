@@ -1,7 +1,7 @@
 /** DNS answers only what the agent's token may see. */
 import { beforeEach, expect, test } from 'vitest'
 import { denied } from '../../src/access/authorizers.ts'
-import { silentMetrics } from '../../src/base/metrics.ts'
+import { silentMetrics } from '../../src/domain/metrics.ts'
 import { GuardedDirectory } from '../../src/dns/directory/guarded-directory.ts'
 import { RemoteDirectory } from '../../src/dns/directory/remote-directory.ts'
 import { StateDirectory } from '../../src/dns/directory/state-directory.ts'

@@ -1,6 +1,6 @@
 import type { DnsConfig } from '../../src/config/dns.ts'
 import { silentLogger } from '../../src/base/logger.ts'
-import { silentMetrics, type Metrics } from '../../src/base/metrics.ts'
+import { silentMetrics, type Metrics } from '../../src/domain/metrics.ts'
 import { seededRandom } from '../../src/base/random.ts'
 import type { DeclaredName } from '../../src/dns/declared-name.ts'
 import type { Directory } from '../../src/dns/directory/directory.ts'

@@ -1,7 +1,7 @@
 /** The responders of the ordinary port and of the listeners for namespaces. */
 import { expect, onTestFinished, test } from 'vitest'
 import { silentLogger } from '../../src/base/logger.ts'
-import { silentMetrics } from '../../src/base/metrics.ts'
+import { silentMetrics } from '../../src/domain/metrics.ts'
 import { seededRandom } from '../../src/base/random.ts'
 import { openSource } from '../../src/dns/source.ts'
 import { startDns, type DnsParts } from '../../src/dns/start.ts'

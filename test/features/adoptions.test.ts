@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { newestLevel } from '../../src/base/format-level.ts'
+import { newestLevel } from '../../src/domain/format-level.ts'
 import { ask, registryWorld } from '../support/api-world.ts'
 
 function cluster() {

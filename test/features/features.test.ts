@@ -2,7 +2,7 @@
 import { globSync, readFileSync } from 'node:fs'
 import { dirname, join, normalize } from 'node:path'
 import { expect, test } from 'vitest'
-import { coreMetrics } from '../../src/base/metrics.ts'
+import { coreMetrics } from '../../src/domain/metrics.ts'
 import { loadServerFeatures, openFeatures, type ServerPorts } from '../../src/features/feature.ts'
 import { features, metricTable } from '../../src/features/features.ts'
 

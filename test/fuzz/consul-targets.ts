@@ -1,10 +1,10 @@
 /** What agents of Consul can send to a server. */
-import { Malformed } from '../../src/base/msgpack/malformed.ts'
+import { Malformed } from '../../src/formats/msgpack/malformed.ts'
 import { silentLogger } from '../../src/base/logger.ts'
 import { Cancellation } from '../../src/base/cancellation.ts'
 import { answerWith } from '../../src/consul-rpc/answer.ts'
 import { callOf } from '../../src/consul-rpc/calls.ts'
-import { encodeValues } from '../../src/base/msgpack/value.ts'
+import { encodeValues } from '../../src/formats/msgpack/value.ts'
 import { methods } from '../consul-rpc/all-methods.ts'
 import { ValueReader } from '../../src/consul-rpc/value-reader.ts'
 import { encodeHead, flags, FrameReader, kinds, NotYamux } from '../../src/consul-rpc/yamux/frames.ts'

@@ -8,7 +8,7 @@ import { decodeCoordinate } from '../../src/gossip/wire/coordinate-message.ts'
 import { FrameReader } from '../../src/gossip/wire/frame.ts'
 import { decodeKeyAnswer, decodeKeyRequest } from '../../src/gossip/wire/key-messages.ts'
 import { decompress } from '../../src/gossip/wire/lzw.ts'
-import { Malformed } from '../../src/base/msgpack/malformed.ts'
+import { Malformed } from '../../src/formats/msgpack/malformed.ts'
 import { decodePacket, encodePacket } from '../../src/gossip/wire/packet.ts'
 import { decodeFilter } from '../../src/gossip/wire/query-messages.ts'
 import {

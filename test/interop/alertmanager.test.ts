@@ -1,6 +1,6 @@
 /** Debian's Alertmanager accepts our notifications, and fires and resolves its own. */
 import { afterAll, expect, onTestFailed, test } from 'vitest'
-import { newestLevel } from '../../src/base/format-level.ts'
+import { newestLevel } from '../../src/domain/format-level.ts'
 import { becomes, create, send, serving, web } from '../e2e/namespaces/world.ts'
 import { AgentProcess, proconsul } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'

@@ -1,7 +1,7 @@
 /** What the commands' tests do not reach: sizes of batches, steps, expiry, and verdicts over minutes. */
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { maskedOutput } from '../../src/base/rules/protected-status.ts'
+import { maskedOutput } from '../../src/domain/protected-status.ts'
 import { apply, type KeyRequest } from '../../src/key-plan/apply.ts'
 import { batches, fitsNoTransaction, operationsOf } from '../../src/key-plan/batches.ts'
 import { bytesOf, finish } from '../../src/key-plan/content.ts'

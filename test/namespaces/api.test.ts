@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest'
-import { floorLevel, level11 } from '../../src/base/format-level.ts'
+import { floorLevel, level11 } from '../../src/domain/format-level.ts'
 import { namespaceJson } from '../../src/namespaces/api/json.ts'
 import { namespaceTable } from '../../src/state/namespaces/table.ts'
 import { ask, registryWorld } from '../support/api-world.ts'

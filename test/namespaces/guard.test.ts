@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { jsonReply } from '../../src/api/replies.ts'
 import { codeOf } from '../../src/base/error-code.ts'
-import { fixedPort, openPort, type PortRule } from '../../src/base/rules/namespace.ts'
+import { fixedPort, openPort, type PortRule } from '../../src/domain/namespace.ts'
 import { selectNamespace } from '../../src/namespaces/api/select.ts'
 import type { ApiRequest } from '../../src/ports/request.ts'
 import type { ClassifiedRequest } from '../../src/ports/route.ts'

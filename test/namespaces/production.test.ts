@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { floorLevel } from '../../src/base/format-level.ts'
+import { floorLevel } from '../../src/domain/format-level.ts'
 import { putCommandOf } from '../../src/namespaces/api/json.ts'
 import { isProductionIn } from '../../src/state/namespaces/table.ts'
 import { ask, registryWorld } from '../support/api-world.ts'

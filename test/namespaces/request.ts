@@ -1,4 +1,4 @@
-import { splitNamespacePrefix } from '../../src/base/rules/namespace.ts'
+import { splitNamespacePrefix } from '../../src/domain/namespace.ts'
 import { apiRequest } from '../../src/ports/request.ts'
 import { classify } from '../support/routes.ts'
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { jsonReply } from '../../src/api/replies.ts'
-import { openPort, splitNamespacePrefix } from '../../src/base/rules/namespace.ts'
+import { openPort, splitNamespacePrefix } from '../../src/domain/namespace.ts'
 import { selectNamespace } from '../../src/namespaces/api/select.ts'
 import { apiRequest, type ApiRequest } from '../../src/ports/request.ts'
 import { classify } from '../support/routes.ts'

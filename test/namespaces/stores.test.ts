@@ -1,6 +1,6 @@
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { namespacesMax } from '../../src/base/rules/namespace.ts'
+import { namespacesMax } from '../../src/domain/namespace.ts'
 import { encodeEnvelope } from '../../src/state/namespaces/envelope.ts'
 import { readSections, sectionFrame } from '../../src/state/namespaces/sections.ts'
 import { namespaceGone } from '../../src/state/namespaces/stores.ts'

@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { expect, onTestFinished, test } from 'vitest'
-import { floorLevel } from '../../src/base/format-level.ts'
+import { floorLevel } from '../../src/domain/format-level.ts'
 import { inPasses } from '../../src/server/leader/passes.ts'
 import { limitVersions } from '../../src/server/leader/version-limits.ts'
 import type { Command, CommandResult } from '../../src/state/index.ts'

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { valueOfUnixMs } from '../../src/base/msgpack/value.ts'
+import { valueOfUnixMs } from '../../src/formats/msgpack/value.ts'
 import { checkResult } from '../../src/consul-rpc/methods/records.ts'
 import { toMsgpack } from '../../src/records/convert.ts'
 import { field, record } from '../../src/records/record.ts'

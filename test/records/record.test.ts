@@ -1,7 +1,7 @@
 import { expect, expectTypeOf, test } from 'vitest'
-import { Reader } from '../../src/base/msgpack/reader.ts'
-import { readValue, writeValue, type Value } from '../../src/base/msgpack/value.ts'
-import { Writer } from '../../src/base/msgpack/writer.ts'
+import { Reader } from '../../src/formats/msgpack/reader.ts'
+import { readValue, writeValue, type Value } from '../../src/formats/msgpack/value.ts'
+import { Writer } from '../../src/formats/msgpack/writer.ts'
 import { decodeBody, onlyDefault } from '../../src/records/decode.ts'
 import { field, internal, optional, record, stamps, within } from '../../src/records/record.ts'
 import {

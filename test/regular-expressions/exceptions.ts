@@ -6,8 +6,8 @@ const flag = 'it reads only a flag of the command line'
 
 /** Expressions that are super-linear, or whose pattern a user writes, and why that is harmless. */
 export const exceptions: Readonly<Record<string, string>> = {
-  'src/base/system/host-memory.ts /^\\d+:': "it reads the kernel's list of this process's control groups",
-  'src/base/system/windows.ts /^[ \\t]+[^:': 'it reads the short lines that a command of Windows prints',
+  'src/system/host-memory.ts /^\\d+:': "it reads the kernel's list of this process's control groups",
+  'src/system/windows.ts /^[ \\t]+[^:': 'it reads the short lines that a command of Windows prints',
   'src/cli/kv/globs.ts /\\\\.|': flag,
   'src/config/address-template.ts /\\s*\\{\\{-': configuration,
   'src/config/address-template.ts /\\{\\{(.*?)': configuration,
@@ -27,8 +27,8 @@ export const examples: Readonly<Record<string, Example>> = {
   // The path of one of our routes.
   'src/api/http/request-path.ts new RegExp(': { pattern: '/v1/kv/' },
   // A marker has only letters, digits and underscores, and an indent only blanks.
-  'src/base/syntax/hcl.ts new RegExp(`^([': { marker: 'EOF' },
-  'src/base/syntax/hcl.ts new RegExp(`^${indent}': { indent: ' \t ' },
+  'src/formats/hcl.ts new RegExp(`^([': { marker: 'EOF' },
+  'src/formats/hcl.ts new RegExp(`^${indent}': { indent: ' \t ' },
   // All callers pass constant words.
   'src/cli/backup/s3-client.ts new RegExp(': { name: 'Message' },
   // It is only compiled, to learn whether the script exists.

@@ -1,6 +1,6 @@
 /** The commands and fields of format level 5 for `record-log.ts`, about the names of `level-4-commands.ts`. */
 import * as fc from 'fast-check'
-import type { Ending } from '../../src/base/rules/ending.ts'
+import type { Ending } from '../../src/domain/ending.ts'
 import { changeOf, wholeChecks } from '../../src/features/notifications/records.ts'
 import { silenceKey, silenceTable } from '../../src/features/notifications/silences/table.ts'
 import { changeTable, type Command } from '../../src/state/index.ts'

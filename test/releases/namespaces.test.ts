@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { newestLevel } from '../../src/base/format-level.ts'
+import { newestLevel } from '../../src/domain/format-level.ts'
 import { AgentProcess } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
 import { claimNet } from '../support/loopback-net.ts'

@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, describe, expect, onTestFailed, onTestFinished, test } from 'vitest'
-import { newestLevel } from '../../src/base/format-level.ts'
+import { newestLevel } from '../../src/domain/format-level.ts'
 import { importTable } from '../../src/features/peering/state/imports.ts'
 import { isAcceptor, isDialer, peeringTable } from '../../src/features/peering/state/peerings.ts'
 import { becomes, dig, send } from '../e2e/namespaces/world.ts'

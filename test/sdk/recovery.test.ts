@@ -14,7 +14,7 @@ import { consulChannel } from '../../sdk/src/grpc/index.ts'
 import { serviceFetch } from '../../sdk/src/http/index.ts'
 import { Client, type ClientSettings } from '../../sdk/src/index.ts'
 import { ownAddress } from '../../sdk/src/registration/address.ts'
-import { shortageText } from '../../src/base/files/descriptors.ts'
+import { shortageText } from '../../src/system/files/descriptors.ts'
 import { eventually } from '../support/eventually.ts'
 import { shop, type ShopClient } from './shop.ts'
 

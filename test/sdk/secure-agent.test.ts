@@ -7,7 +7,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { secureServiceAgent } from '../../sdk/src/http/index.ts'
 import { Client } from '../../sdk/src/index.ts'
 import { cert, key } from '../agent/local/probes/certificate.ts'
-import { aServer, hostA, listening } from '../base/http/servers.ts'
+import { aServer, hostA, listening } from '../net/http/servers.ts'
 import { recordTypes, relayAhead } from '../support/fast-relay.ts'
 
 const portOf = ({ address }: { readonly address: string }): number => Number(address.split(':')[1])

@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest'
-import { MiB } from '../../src/base/syntax/bytes.ts'
-import { memory } from '../../src/base/system/memory.ts'
+import { MiB } from '../../src/formats/bytes.ts'
+import { memory } from '../../src/system/memory.ts'
 import { coreSettings } from '../../src/raft/index.ts'
 import { entryOf, stateMachine } from '../../src/server/machine.ts'
 import type { Command } from '../../src/state/index.ts'

@@ -3,7 +3,7 @@ import type { Limits } from '../../src/config/limits.ts'
 import { type ApiHandler, apiRequest } from '../../src/ports/request.ts'
 import { withinRates } from '../../src/server/request-rates.ts'
 import { silentLogger } from '../../src/base/logger.ts'
-import { silentMetrics } from '../../src/base/metrics.ts'
+import { silentMetrics } from '../../src/domain/metrics.ts'
 import { ManualClock } from '../support/manual-clock.ts'
 import { classify } from '../support/routes.ts'
 

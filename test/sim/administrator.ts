@@ -1,5 +1,5 @@
 import { isFailure, type FailureCode } from '../../src/base/failure.ts'
-import { firstLevel, newestLevel } from '../../src/base/format-level.ts'
+import { firstLevel, newestLevel } from '../../src/domain/format-level.ts'
 import type { Server, ServerId } from '../../src/raft/core/types.ts'
 import type { RaftServer } from '../../src/raft/driver/types.ts'
 import type { Host } from './host.ts'

@@ -1,6 +1,6 @@
 import type { Clock } from '../../src/base/clock.ts'
 import { isFailure } from '../../src/base/failure.ts'
-import { firstLevel, newestLevel } from '../../src/base/format-level.ts'
+import { firstLevel, newestLevel } from '../../src/domain/format-level.ts'
 import { silentLogger } from '../../src/base/logger.ts'
 import type { ServerId } from '../../src/raft/core/types.ts'
 import { startRaft } from '../../src/raft/driver/raft-server.ts'

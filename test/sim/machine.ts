@@ -1,5 +1,5 @@
 import { failure } from '../../src/base/failure.ts'
-import { firstLevel } from '../../src/base/format-level.ts'
+import { firstLevel } from '../../src/domain/format-level.ts'
 import type { LogIndex, ServerId } from '../../src/raft/core/types.ts'
 import type { StateMachine, StateRestore } from '../../src/raft/ports.ts'
 import { decodeCommand, type StateReader } from '../../src/state/index.ts'

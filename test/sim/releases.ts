@@ -1,4 +1,4 @@
-import { firstLevel, newestLevel } from '../../src/base/format-level.ts'
+import { firstLevel, newestLevel } from '../../src/domain/format-level.ts'
 import { silentLogger } from '../../src/base/logger.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import { FormatLevels } from '../../src/server/raft-group/format-levels.ts'

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { floorLevel } from '../../src/base/format-level.ts'
+import { floorLevel } from '../../src/domain/format-level.ts'
 import { seededRandom } from '../../src/base/random.ts'
 import {
   readSnapshot,

@@ -1,4 +1,4 @@
-import type { Coordinate } from '../../src/base/coordinate.ts'
+import type { Coordinate } from '../../src/domain/coordinate.ts'
 import {
   type AutopilotData,
   type ChangeAccessCommand,

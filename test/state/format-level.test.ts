@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { newestLevel } from '../../src/base/format-level.ts'
+import { newestLevel } from '../../src/domain/format-level.ts'
 import { encodeFrames, FrameReader } from '../../src/state/snapshot/frames.ts'
 import { kinds, type Head } from '../../src/state/snapshot/snapshot-format.ts'
 import { formatLevelTopic, type StateStore, type Command } from '../../src/state/index.ts'

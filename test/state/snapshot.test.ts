@@ -1,6 +1,6 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { floorLevel } from '../../src/base/format-level.ts'
+import { floorLevel } from '../../src/domain/format-level.ts'
 import { type StateStore, type Command, type Query } from '../../src/state/index.ts'
 import { anyCommand, keys, sessionIds, statuses } from './any-command.ts'
 import { aCheck, anAutopilot, aService, Registry } from './builders.ts'

@@ -8,7 +8,7 @@ import type { UserEvent } from '../../src/ports/events.ts'
 import type { GroupHealth, GroupOperator, RaftView, TimelineEntry } from '../../src/ports/operator.ts'
 import type { Consistency, KeyedPool, Registry, Restored, StateSnapshot } from '../../src/ports/registry.ts'
 import { type ApiHandler, type ApiReply, type ApiRequest, replyOf } from '../../src/ports/request.ts'
-import { floorLevel } from '../../src/base/format-level.ts'
+import { floorLevel } from '../../src/domain/format-level.ts'
 import { Listeners } from '../../src/base/listeners.ts'
 import { failure } from '../../src/base/failure.ts'
 import {
@@ -18,7 +18,7 @@ import {
   type NodeCoordinate,
   type SessionRecord,
 } from '../../src/state/index.ts'
-import { silentMetrics } from '../../src/base/metrics.ts'
+import { silentMetrics } from '../../src/domain/metrics.ts'
 import { ConditionReports } from '../../src/server/conditions/reports.ts'
 import { ManualClock } from './manual-clock.ts'
 import { newStore } from './new-store.ts'

@@ -1,5 +1,5 @@
 import { onTestFinished } from 'vitest'
-import { memory, type Owner } from '../../src/base/system/memory.ts'
+import { memory, type Owner } from '../../src/system/memory.ts'
 
 /** Lets an owner hold all of the account, until the result is called or the test ends. */
 export function exhaustMemory(owner: Owner): () => void {

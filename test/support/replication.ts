@@ -1,5 +1,5 @@
 import { silentLogger, type Logger } from '../../src/base/logger.ts'
-import { silentMetrics, type Metrics } from '../../src/base/metrics.ts'
+import { silentMetrics, type Metrics } from '../../src/domain/metrics.ts'
 import { Replication } from '../../src/follow/replication.ts'
 import type { LocalRegistry } from './local-registry.ts'
 import type { ManualClock } from './manual-clock.ts'

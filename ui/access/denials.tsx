@@ -1,6 +1,6 @@
 /** What ACLs refused or left empty. The page only offers the command that would grant it. */
 import type { ComponentChildren } from 'preact'
-import { printable } from '../../src/base/syntax/printable.ts'
+import { printable } from '../../src/formats/printable.ts'
 import type { Denial } from '../api.d.ts'
 import { useLive, useOptional, type Live } from '../data/live.ts'
 import { request } from '../data/request.ts'

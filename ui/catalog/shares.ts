@@ -11,7 +11,7 @@ export const weightOf = (instance: Instance): number =>
     ? instance.Service.Weights.Warning
     : instance.Service.Weights.Passing
 
-/** The share of each instance, from 0 to 1. A copy of `src/base/rules/traffic.ts`; a test keeps the two in sync. */
+/** The share of each instance, from 0 to 1. A copy of `src/domain/traffic.ts`; a test keeps the two in sync. */
 export function sharesOf(instances: readonly Instance[]): Map<Instance, number> {
   const healthy = instances.filter((instance) => statusOfInstance(instance) !== 'critical')
   const usable = instances.filter(

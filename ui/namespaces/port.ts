@@ -1,6 +1,6 @@
 /** What the port that serves this page allows, as its responses show. A change needs a restart of the agent. */
 import { signal } from '@preact/signals'
-import { listenerHeader, onlyNamespaceHeader } from '../../src/base/rules/namespace.ts'
+import { listenerHeader, onlyNamespaceHeader } from '../../src/domain/namespace.ts'
 
 /** Set at a port that serves one namespace. */
 export const onlyNamespace = signal<string>()

@@ -1,7 +1,7 @@
 /** The agent's rules for namespaces, as the page needs them. */
-import { namespaceFault } from '../../src/base/rules/namespace.ts'
+import { namespaceFault } from '../../src/domain/namespace.ts'
 
-export { defaultNamespace, namespaceHeader } from '../../src/base/rules/namespace.ts'
+export { defaultNamespace, namespaceHeader } from '../../src/domain/namespace.ts'
 
 /** The unit of limits, and the smallest one. */
 export const MiB = 2 ** 20

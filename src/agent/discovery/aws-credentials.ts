@@ -10,7 +10,7 @@ import { fromContainer, fromInstance } from './aws-host.ts'
 import { readProfiles, type Profile, type Profiles } from './aws-profiles.ts'
 import { complete, endpointOf, signed, type AwsCredentials } from './aws-request.ts'
 import { jsonFromProgram } from './credential-program.ts'
-import { system } from '../../base/system/system.ts'
+import { system } from '../../system/system.ts'
 
 interface Context {
   readonly region: string

@@ -1,5 +1,5 @@
-import { withNamespacePrefix } from '../../base/rules/namespace.ts'
-import { Body } from '../../base/body.ts'
+import { withNamespacePrefix } from '../../domain/namespace.ts'
+import { Body } from '../../net/body.ts'
 import { failure } from '../../base/failure.ts'
 import { TransientMap } from '../../base/transient-map.ts'
 import type { Frame__Output } from '../../gen/proconsul/agent/v1/Frame.ts'

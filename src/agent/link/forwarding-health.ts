@@ -3,7 +3,7 @@
  * does not notice that.
  */
 import type { Clock } from '../../base/clock.ts'
-import type { Condition } from '../../base/condition.ts'
+import type { Condition } from '../../domain/condition.ts'
 
 /** A caller that gives up sooner reveals nothing about the path to the leader. */
 const patienceMs = 1_000

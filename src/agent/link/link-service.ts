@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { Metadata, status, type Server } from '@grpc/grpc-js'
-import { MemoryPool } from '../../base/system/memory.ts'
+import { MemoryPool } from '../../system/memory.ts'
 import type { ApiHandler } from '../../ports/request.ts'
 import { linkLimits, type LinkLimits } from './limits.ts'
 import { guardedLinkService } from './service-definition.ts'

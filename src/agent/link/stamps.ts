@@ -6,8 +6,8 @@
  * that has not run an empty log entry, whose receipt stops the late copy.
  */
 import { hash, randomUUID } from 'node:crypto'
-import { withNamespacePrefix } from '../../base/rules/namespace.ts'
-import { stampKeyBytes } from '../../base/rules/stamp-key.ts'
+import { withNamespacePrefix } from '../../domain/namespace.ts'
+import { stampKeyBytes } from '../../domain/stamp-key.ts'
 import type { ApiRequest } from '../../ports/request.ts'
 import { withdrawnMax, type Commit, type Stamp } from '../../ports/stamp.ts'
 

@@ -2,9 +2,9 @@
  * Warnings about registrations that probably do not do what was intended. Each is logged once, because applications repeat their
  * registrations.
  */
-import { labelFault } from '../../base/rules/dns-label.ts'
+import { labelFault } from '../../domain/dns-label.ts'
 import type { Logger } from '../../base/logger.ts'
-import { addressFault } from '../../base/rules/service-address.ts'
+import { addressFault } from '../../domain/service-address.ts'
 import type { ServiceData } from '../../state/records.ts'
 import { type HeldCheck, shortfalls } from './checks/held-check.ts'
 import type { CheckDefinition } from '../../ports/local-services.ts'

@@ -9,10 +9,10 @@ import {
   type OpenResponse,
   readBody,
   type ResponseStream,
-} from '../../base/http/client.ts'
-import { formatAddress, parseAddress } from '../../base/net/address.ts'
-import { trusting } from '../../base/net/trust.ts'
-import { processLocal } from '../../base/system/process-local.ts'
+} from '../../net/http/client.ts'
+import { formatAddress, parseAddress } from '../../base/address.ts'
+import { trusting } from '../../net/trust.ts'
+import { processLocal } from '../../base/process-local.ts'
 import { cutLastLineAt } from '../../base/text-end.ts'
 
 type Environment = Readonly<Record<string, string | undefined>>

@@ -4,7 +4,7 @@
  */
 import { BoundedMap } from '../../base/bounded-map.ts'
 import { Listeners } from '../../base/listeners.ts'
-import { endpointOf, restorableMs } from '../../base/rules/expired-instances.ts'
+import { endpointOf, restorableMs } from '../../domain/expired-instances.ts'
 import type { ServiceData } from '../../state/records.ts'
 import type { HeldCheck } from './checks/held-check.ts'
 import { askedId } from './checks/own-check-ids.ts'

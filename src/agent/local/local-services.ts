@@ -1,8 +1,8 @@
-import { setsReason } from '../../base/rules/maintenance.ts'
+import { setsReason } from '../../domain/maintenance.ts'
 import { failure } from '../../base/failure.ts'
-import { maintenanceCheckId } from '../../base/rules/check-ids.ts'
-import { isSameSecret } from '../../base/tls/same-secret.ts'
-import type { Ending } from '../../base/rules/ending.ts'
+import { maintenanceCheckId } from '../../domain/check-ids.ts'
+import { isSameSecret } from '../../net/tls/same-secret.ts'
+import type { Ending } from '../../domain/ending.ts'
 import {
   type CheckDefinition,
   type LocalAgent,

@@ -4,8 +4,8 @@
  */
 import { failure } from '../../base/failure.ts'
 import { Listeners } from '../../base/listeners.ts'
-import { maintenanceCheckId } from '../../base/rules/check-ids.ts'
-import type { Ending } from '../../base/rules/ending.ts'
+import { maintenanceCheckId } from '../../domain/check-ids.ts'
+import type { Ending } from '../../domain/ending.ts'
 import type { Definitions } from '../../config/definitions.ts'
 import type { CheckDefinition, ServiceRegistration } from '../../ports/local-services.ts'
 import { ownerOf } from '../../state/container-marks.ts'

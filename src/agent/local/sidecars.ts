@@ -1,6 +1,6 @@
 /** Completes a sidecar with what depends on the other services of this agent: its port, and the checks of that port. Pure. */
 import { failure } from '../../base/failure.ts'
-import { formatAddress } from '../../base/net/address.ts'
+import { formatAddress } from '../../base/address.ts'
 import type { PortRange } from '../../config/converters.ts'
 import { withLiteralAddress } from '../../consul-json/agent-service-body.ts'
 import { checkDefinition, readCheckBody } from '../../consul-json/check-body.ts'

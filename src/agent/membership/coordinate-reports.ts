@@ -3,7 +3,7 @@
  * one. So once the leader has said that it keeps the coordinate, the next report waits until that has moved or is old.
  */
 import type { Clock } from '../../base/clock.ts'
-import { rawDistance, roundTripMs, type Coordinate } from '../../base/coordinate.ts'
+import { rawDistance, roundTripMs, type Coordinate } from '../../domain/coordinate.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Random } from '../../base/random.ts'
 import type { Stop } from '../../base/stop.ts'

@@ -1,6 +1,6 @@
 /** The servers of all datacenters, according to the WAN pool, and their distance. */
 import type { Clock } from '../../base/clock.ts'
-import { roundTripMs } from '../../base/coordinate.ts'
+import { roundTripMs } from '../../domain/coordinate.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { GossipPool } from '../../gossip/index.ts'
 import type { NodeCoordinate } from '../../state/records.ts'

@@ -1,7 +1,7 @@
 /** The other datacenters, each with its status. A server that joins gets only the reachable ones as members, so gossip is not enough. */
 import { readFileSync } from 'node:fs'
 import type { Clock } from '../../base/clock.ts'
-import { replaceFile } from '../../base/files/replace-file.ts'
+import { replaceFile } from '../../system/files/replace-file.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { GossipPool, PoolMember } from '../../gossip/index.ts'
 

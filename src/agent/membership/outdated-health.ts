@@ -3,7 +3,7 @@
  * token must not cause an outage. A gossip tag works where a report to the leader does not: when the link fails.
  */
 import type { Clock } from '../../base/clock.ts'
-import type { Condition } from '../../base/condition.ts'
+import type { Condition } from '../../domain/condition.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Stop } from '../../base/stop.ts'
 import type { GossipPool } from '../../gossip/index.ts'

@@ -3,7 +3,7 @@
  * know. It always has the whole set, as short hashes, so a lost message loses nothing. Pure.
  */
 import { hash } from 'node:crypto'
-import type { OutKind } from '../../base/rules/marks.ts'
+import type { OutKind } from '../../domain/marks.ts'
 import type { OutInstances } from '../local/sync/core/unwritten.ts'
 
 export const unwrittenTag = 'unwritten'

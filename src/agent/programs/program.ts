@@ -1,7 +1,7 @@
 import type { ChildProcess } from 'node:child_process'
 import { basename } from 'node:path'
 import { Tail } from '../local/checks/check-output.ts'
-import { system } from '../../base/system/system.ts'
+import { system } from '../../system/system.ts'
 
 export interface Ended {
   /** Undefined if it did not start, or was killed. */

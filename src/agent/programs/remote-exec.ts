@@ -12,7 +12,7 @@ import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
 import { killGroup } from './program.ts'
 import { type ApiHandler, apiRequest } from '../../ports/request.ts'
-import { system } from '../../base/system/system.ts'
+import { system } from '../../system/system.ts'
 
 interface ExecutionParts {
   readonly api: ApiHandler

@@ -1,10 +1,10 @@
 /** Runs the handlers of configured watches. */
-import { HttpClient, type OpenResponse } from '../../base/http/client.ts'
-import { anyRedirect, type RedirectRule } from '../../base/http/redirects.ts'
+import { HttpClient, type OpenResponse } from '../../net/http/client.ts'
+import { anyRedirect, type RedirectRule } from '../../net/http/redirects.ts'
 import type { WatchUpdate } from '../../watch/plan.ts'
 import type { WatchHandler } from '../../config/watches.ts'
 import { runProgram } from './program.ts'
-import { system } from '../../base/system/system.ts'
+import { system } from '../../system/system.ts'
 
 /** The end of a handler's output is logged, up to this size. */
 const outputBytesMax = 4_096

@@ -1,5 +1,5 @@
 /** Runs the watches in the configuration. */
-import { defaultNamespace } from '../../base/rules/namespace.ts'
+import { defaultNamespace } from '../../domain/namespace.ts'
 import { Cancellation } from '../../base/cancellation.ts'
 import type { Logger } from '../../base/logger.ts'
 import { createFollow, type Follow, type FollowParts } from '../../follow/follow.ts'

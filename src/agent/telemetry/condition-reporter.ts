@@ -1,7 +1,7 @@
 /** Decides which conditions this agent reports to the leader, and when. An agent without conditions sends nothing. */
 import type { Clock } from '../../base/clock.ts'
-import { conditionTable } from '../../base/condition-table.ts'
-import type { Condition } from '../../base/condition.ts'
+import { conditionTable } from '../../domain/condition-table.ts'
+import type { Condition } from '../../domain/condition.ts'
 import type { Reporter } from '../../ports/conditions.ts'
 import type { ApiHandler } from '../../ports/request.ts'
 import { reportEveryMs, reportRequest } from '../../ports/condition-report.ts'

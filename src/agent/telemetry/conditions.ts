@@ -1,8 +1,8 @@
 /** Collects an agent's conditions for the log, `info`, metrics and the web UI. */
 import type { Clock } from '../../base/clock.ts'
-import type { Condition } from '../../base/condition.ts'
+import type { Condition } from '../../domain/condition.ts'
 import type { Logger } from '../../base/logger.ts'
-import type { Metrics } from '../../base/metrics.ts'
+import type { Metrics } from '../../domain/metrics.ts'
 import type { Stop } from '../../base/stop.ts'
 import type { ConditionSink, ConditionSource } from '../../ports/conditions.ts'
 import { conditionKey, mergeConditions } from './merge-conditions.ts'

@@ -1,11 +1,11 @@
 /** Measures the disk of a server for its quota, and warns before it has no room for the Raft log. */
 import { readdir, stat, statfs } from 'node:fs/promises'
 import { join } from 'node:path'
-import { MiB } from '../../base/syntax/bytes.ts'
+import { MiB } from '../../formats/bytes.ts'
 import type { Clock } from '../../base/clock.ts'
-import { reservedBytes, spaceOf, type DiskSpace } from '../../base/files/disk-space.ts'
+import { reservedBytes, spaceOf, type DiskSpace } from '../../system/files/disk-space.ts'
 import type { Logger } from '../../base/logger.ts'
-import type { Metrics } from '../../base/metrics.ts'
+import type { Metrics } from '../../domain/metrics.ts'
 
 const everyMs = 10_000
 /** The polling interval while space is scarce, so that writes resume soon after space is freed. */

@@ -1,9 +1,9 @@
 /** Warns before V8 terminates this process for exceeding the heap limit. */
 import { PerformanceObserver, constants, type PerformanceEntry } from 'node:perf_hooks'
 import { getHeapStatistics } from 'node:v8'
-import { defaultHeapOption, inheritedHeapOptions } from '../../base/application-variables.ts'
+import { defaultHeapOption, inheritedHeapOptions } from '../../system/application-variables.ts'
 import type { Logger } from '../../base/logger.ts'
-import type { Metrics } from '../../base/metrics.ts'
+import type { Metrics } from '../../domain/metrics.ts'
 
 const warnShare = 0.8
 /** After a warning, heap usage must fall below this fraction before another warning is logged. */

@@ -1,8 +1,8 @@
 /** Raises conditions when the host no longer fits the name and addresses that the agent took at its start. */
 import type { Clock } from '../../base/clock.ts'
-import type { Condition } from '../../base/condition.ts'
-import { isAnyAddress } from '../../base/net/address.ts'
-import { isLoopback } from '../../base/dial/loopback.ts'
+import type { Condition } from '../../domain/condition.ts'
+import { isAnyAddress } from '../../base/address.ts'
+import { isLoopback } from '../../net/dial/loopback.ts'
 import { hostReadingsKey, type AgentConfig } from '../../config/config.ts'
 import { changeSince } from '../../config/host-readings.ts'
 import type { Host } from '../../config/host.ts'

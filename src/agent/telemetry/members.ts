@@ -1,4 +1,4 @@
-import type { Metrics } from '../../base/metrics.ts'
+import type { Metrics } from '../../domain/metrics.ts'
 import type { GossipPool, MemberEvent } from '../../gossip/index.ts'
 import { consulReleaseOf } from '../../base/version.ts'
 

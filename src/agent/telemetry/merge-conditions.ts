@@ -1,6 +1,6 @@
 /** Reports and `info` have one entry for each code, which must therefore stand for all namespaces and peers. Pure. */
-import { partsOf, type Condition, type PeerPart } from '../../base/condition.ts'
-import { defaultNamespace } from '../../base/rules/namespace.ts'
+import { partsOf, type Condition, type PeerPart } from '../../domain/condition.ts'
+import { defaultNamespace } from '../../domain/namespace.ts'
 
 const namesMax = 8
 

@@ -1,5 +1,5 @@
 /** Measures the registry of a server from outside, with the names that Consul dashboards use. */
-import type { MeterName, Metrics } from '../../base/metrics.ts'
+import type { MeterName, Metrics } from '../../domain/metrics.ts'
 import type { Command, Schema, StateReader } from '../../state/index.ts'
 import type { ApiHandler } from '../../ports/request.ts'
 

@@ -1,6 +1,6 @@
 /** Watches what an agent can run out of: memory, disk space and file descriptors. */
 import type { Shutdown } from '../../base/shutdown.ts'
-import { memory, memoryOwners } from '../../base/system/memory.ts'
+import { memory, memoryOwners } from '../../system/memory.ts'
 import type { AgentConfig } from '../../config/config.ts'
 import type { Tools } from '../../ports/tools.ts'
 import { conditions as ofProcess } from '../process-conditions.ts'

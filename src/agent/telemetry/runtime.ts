@@ -1,7 +1,7 @@
 import { PerformanceObserver } from 'node:perf_hooks'
 import { getHeapStatistics } from 'node:v8'
 import type { Clock } from '../../base/clock.ts'
-import type { Metrics } from '../../base/metrics.ts'
+import type { Metrics } from '../../domain/metrics.ts'
 import { unsharedBytes } from './unshared-memory.ts'
 
 /** How often the event loop delay is measured. */

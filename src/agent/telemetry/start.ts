@@ -1,6 +1,6 @@
 import { hostname } from 'node:os'
 import type { Clock } from '../../base/clock.ts'
-import type { AllMetrics, MeterName } from '../../base/metrics.ts'
+import type { AllMetrics, MeterName } from '../../domain/metrics.ts'
 import type { MetricReport } from '../../ports/metrics.ts'
 import type { TelemetryConfig } from '../../config/telemetry.ts'
 import { measureRuntime } from './runtime.ts'

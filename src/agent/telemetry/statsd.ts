@@ -1,9 +1,9 @@
 /** Sends metrics to a statsd or DogStatsD daemon, at the end of each interval. */
 import { createSocket, type Socket } from 'node:dgram'
 import { isIPv6 } from 'node:net'
-import { lookupOne } from '../../base/dial/lookup.ts'
-import type { Address } from '../../base/net/address.ts'
-import type { Labels } from '../../base/metrics.ts'
+import { lookupOne } from '../../net/dial/lookup.ts'
+import type { Address } from '../../base/address.ts'
+import type { Labels } from '../../domain/metrics.ts'
 import type { MetricReport } from '../../ports/metrics.ts'
 
 /** Fits into one packet on every network. */

@@ -1,7 +1,7 @@
 /** Sends metrics to a statsite daemon: the statsd format over a persistent connection. */
 import type { Socket } from 'node:net'
-import { dial } from '../../base/dial/connect.ts'
-import type { Address } from '../../base/net/address.ts'
+import { dial } from '../../net/dial/connect.ts'
+import type { Address } from '../../base/address.ts'
 import type { MetricReport } from '../../ports/metrics.ts'
 import { statsdLines } from './statsd.ts'
 

@@ -1,4 +1,4 @@
-import type { Meter } from '../../base/metrics.ts'
+import type { Meter } from '../../domain/metrics.ts'
 
 /** Buckets have a width of an eighth of their value, from 2^-10 to 2^30. */
 const bucketsMax = 40 * 8

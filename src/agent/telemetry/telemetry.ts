@@ -8,7 +8,7 @@ import type {
   Meter,
   MeterName,
   Metrics,
-} from '../../base/metrics.ts'
+} from '../../domain/metrics.ts'
 import { compareText } from '../../base/order.ts'
 import type { MeterReport, MetricReport } from '../../ports/metrics.ts'
 import type { MetricFilter } from '../../config/telemetry.ts'

@@ -1,10 +1,10 @@
 /** The certificates in use. A reload of the configuration replaces them. */
 import { isDeepStrictEqual } from 'node:util'
 import type { Clock } from '../../base/clock.ts'
-import type { Condition } from '../../base/condition.ts'
+import type { Condition } from '../../domain/condition.ts'
 import { failure } from '../../base/failure.ts'
 import type { Logger } from '../../base/logger.ts'
-import type { Metrics } from '../../base/metrics.ts'
+import type { Metrics } from '../../domain/metrics.ts'
 import type { TlsSettings, TlsSource } from '../../ports/tls.ts'
 import {
   datedCertificates,

@@ -1,6 +1,6 @@
 /** A client for an agent's HTTP API, used by the command line, tests and benchmarks. */
 import type { Readable } from 'node:stream'
-import { withoutLogin } from '../../base/net/without-login.ts'
+import { withoutLogin } from '../../net/without-login.ts'
 import { failure, type RegistryError } from '../../base/failure.ts'
 import {
   type ClientTls,
@@ -9,10 +9,10 @@ import {
   type HttpRequest,
   type HttpResponse,
   type OpenResponse,
-} from '../../base/http/client.ts'
-import type { RedirectRule } from '../../base/http/redirects.ts'
-import { proxyOf } from '../../base/net/proxy.ts'
-import { system } from '../../base/system/system.ts'
+} from '../../net/http/client.ts'
+import type { RedirectRule } from '../../net/http/redirects.ts'
+import { proxyOf } from '../../net/proxy.ts'
+import { system } from '../../system/system.ts'
 import { withoutTrailing } from '../../base/text-end.ts'
 
 export type { ClientTls, HttpResponse as ApiResponse, OpenResponse }

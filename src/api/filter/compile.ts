@@ -1,8 +1,8 @@
 /** Compiles a filter expression to a test for rows. */
 import { unlimited, type Budget } from '../../base/budget.ts'
 import { isFailure } from '../../base/failure.ts'
-import { compilePattern, type Pattern } from '../../base/pattern.ts'
-import { parseFlag } from '../../base/syntax/parse-flag.ts'
+import { compilePattern, type Pattern } from '../../formats/pattern.ts'
+import { parseFlag } from '../../formats/parse-flag.ts'
 import type { Comparison, Expression, Operator } from './expression.ts'
 import type { Field, Fields } from './fields.ts'
 

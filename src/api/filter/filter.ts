@@ -1,7 +1,7 @@
 import { BoundedMap } from '../../base/bounded-map.ts'
 import { Budget, steppedUnitsMax } from '../../base/budget.ts'
 import { failure } from '../../base/failure.ts'
-import { processLocal } from '../../base/system/process-local.ts'
+import { processLocal } from '../../base/process-local.ts'
 import type { QueryString } from '../query-string.ts'
 import { compile, FieldMismatch, type Test } from './compile.ts'
 import type { Fields } from './fields.ts'

@@ -4,9 +4,9 @@
  * callbacks.
  */
 import type { Socket } from 'node:net'
-import { parserOf, wrapCallback, type Parser } from '../../base/node-internals/http-server.ts'
-import { holdRequest } from '../../base/system/held-requests.ts'
-import { processLocal } from '../../base/system/process-local.ts'
+import { parserOf, wrapCallback, type Parser } from '../../system/node-internals/http-server.ts'
+import { holdRequest } from '../../system/held-requests.ts'
+import { processLocal } from '../../base/process-local.ts'
 
 interface Head {
   bytes: number

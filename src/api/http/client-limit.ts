@@ -1,10 +1,10 @@
 /** How many HTTP connections an address may have, and which addresses were refused for having more. */
 import type { Clock } from '../../base/clock.ts'
-import type { Condition } from '../../base/condition.ts'
+import type { Condition } from '../../domain/condition.ts'
 import type { Logger } from '../../base/logger.ts'
-import { ClientConnections } from '../../base/net/client-connections.ts'
+import { ClientConnections } from '../../net/client-connections.ts'
 import { RecentEvents } from '../../base/recent-events.ts'
-import { isLoopback } from '../../base/dial/loopback.ts'
+import { isLoopback } from '../../net/dial/loopback.ts'
 import type { AgentConfig } from '../../config/config.ts'
 
 interface Parts {

@@ -1,9 +1,9 @@
 import { finished } from 'node:stream/promises'
 import { promisify } from 'node:util'
 import { constants, createGzip, gzip } from 'node:zlib'
-import { ThreadShare } from '../../base/files/thread-share.ts'
+import { ThreadShare } from '../../system/files/thread-share.ts'
 import { ownBytes } from '../../base/own-bytes.ts'
-import { processLocal } from '../../base/system/process-local.ts'
+import { processLocal } from '../../base/process-local.ts'
 
 /** Compressing smaller responses has no benefit. */
 export const gzipBytesMin = 1_400

@@ -2,7 +2,7 @@
 import type { IncomingHttpHeaders } from 'node:http'
 import type { Readable, Writable } from 'node:stream'
 import type { Cancellation } from '../../base/cancellation.ts'
-import { memory } from '../../base/system/memory.ts'
+import { memory } from '../../system/memory.ts'
 import type { ApiReply, Caller } from '../../ports/request.ts'
 
 /** `long`: a blocking query or an endless stream. */

@@ -1,5 +1,5 @@
 import { TimeSlice } from '../../base/steps.ts'
-import { processLocal } from '../../base/system/process-local.ts'
+import { processLocal } from '../../base/process-local.ts'
 
 /** Indentation grows with the square of the depth, so a short text with deeply nested values could fill the memory. */
 const indentedCharactersMax = 8_388_608

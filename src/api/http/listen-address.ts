@@ -1,5 +1,5 @@
 /** Where a listener accepts connections, and why it cannot. */
-import { formatAddress, type Address } from '../../base/net/address.ts'
+import { formatAddress, type Address } from '../../base/address.ts'
 import type { SocketRights } from './socket-file.ts'
 
 /** An address, or a Unix domain socket for local clients. `port` 0: any free one. */

@@ -1,9 +1,9 @@
 /** Starts a listener on every address and socket that the configuration names. */
 import type { Socket } from 'node:net'
-import type { ClientConnections } from '../../base/net/client-connections.ts'
-import { alsoOnIpv6Loopback, includesIpv6Loopback } from '../../base/net/ipv6-loopback.ts'
-import { listenerRemedy } from '../../base/net/listener-remedy.ts'
-import { listenerPort, type PortRule } from '../../base/rules/namespace.ts'
+import type { ClientConnections } from '../../net/client-connections.ts'
+import { alsoOnIpv6Loopback, includesIpv6Loopback } from '../../net/ipv6-loopback.ts'
+import { listenerRemedy } from '../../net/listener-remedy.ts'
+import { listenerPort, type PortRule } from '../../domain/namespace.ts'
 import type { Shutdown } from '../../base/shutdown.ts'
 import type { AgentConfig } from '../../config/config.ts'
 import type { Tools } from '../../ports/tools.ts'

@@ -1,7 +1,7 @@
 /** The web UI of an agent that runs from the sources. Builds replace this module with one that contains its files. */
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { childProcess } from '../../base/system/child-process.ts'
+import { childProcess } from '../../system/child-process.ts'
 
 const bundler = join(import.meta.dirname, '../../../scripts/package/ui.ts')
 

@@ -2,7 +2,7 @@
 import type { Repeat } from '../../ports/lease.ts'
 import type { ApiReply, ApiRequest } from '../../ports/request.ts'
 import type { ClassifiedHandler, ClassifiedRequest } from '../../ports/route.ts'
-import { formatAddress } from '../../base/net/address.ts'
+import { formatAddress } from '../../base/address.ts'
 import { codeOf } from '../../base/error-code.ts'
 import type { Clock } from '../../base/clock.ts'
 import { formatDurationMs } from '../../base/duration.ts'

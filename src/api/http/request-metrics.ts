@@ -1,6 +1,6 @@
 import type { ClassifiedHandler, ClassifiedRequest, RouteFacts } from '../../ports/route.ts'
 import type { Clock } from '../../base/clock.ts'
-import type { Meter, Metrics } from '../../base/metrics.ts'
+import type { Meter, Metrics } from '../../domain/metrics.ts'
 
 /** Wraps a handler to measure all requests to known endpoints, wherever they are handled. */
 export function measured(

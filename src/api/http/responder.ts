@@ -1,5 +1,5 @@
 /** Converts HTTP requests to API requests, and replies to responses, for all versions of HTTP. */
-import { namespaceHeader, splitNamespacePrefix, withNamespacePrefix } from '../../base/rules/namespace.ts'
+import { namespaceHeader, splitNamespacePrefix, withNamespacePrefix } from '../../domain/namespace.ts'
 import { peerAddress, isStreamedText, type ApiReply, type ApiRequest } from '../../ports/request.ts'
 import {
   socketHeader,
@@ -7,8 +7,8 @@ import {
   type ClassifiedRequest,
   type RouteFacts,
 } from '../../ports/route.ts'
-import { holdRequest, parsedFactor, smallBodyBytesMax } from '../../base/system/held-requests.ts'
-import type { Release } from '../../base/system/memory.ts'
+import { holdRequest, parsedFactor, smallBodyBytesMax } from '../../system/held-requests.ts'
+import type { Release } from '../../system/memory.ts'
 import { RegistryError, failure, failures } from '../../base/failure.ts'
 import { ownPart } from '../../base/own-text.ts'
 import { isApiPath } from '../routing/classify.ts'

@@ -4,7 +4,7 @@
  */
 import { runSteps, type Steps } from '../../base/steps.ts'
 import { ownBytes } from '../../base/own-bytes.ts'
-import { memory, type Cache } from '../../base/system/memory.ts'
+import { memory, type Cache } from '../../system/memory.ts'
 import type { Authorizer, Permission } from '../../ports/access.ts'
 import { encodePages, type Encoded } from '../../consul-json/encode.ts'
 import type { Answer, Pages, Query, StateReader } from '../../state/reader.ts'

@@ -5,7 +5,7 @@
  */
 import { withNamespace } from '../../consul-json/namespace.ts'
 import { compareKeys } from '../../base/order.ts'
-import { exactText, parseExact } from '../../base/syntax/exact-json.ts'
+import { exactText, parseExact } from '../../formats/exact-json.ts'
 import type { CheckRecord, NodeRecord, ServiceRecord } from '../../state/records.ts'
 import { checkJson } from '../../consul-json/check.ts'
 import { list, membersOf } from '../../records/decode.ts'

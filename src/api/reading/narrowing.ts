@@ -3,7 +3,7 @@ import { failure } from '../../base/failure.ts'
 import type { Answer, CatalogLists, NodeWithServices, Query, StateReader } from '../../state/reader.ts'
 import type { CheckStatus, ListedCheck, NodeRecord, ServiceInstance } from '../../state/records.ts'
 import { checksOf } from '../../state/shared-lists.ts'
-import { parseFlag } from '../../base/syntax/parse-flag.ts'
+import { parseFlag } from '../../formats/parse-flag.ts'
 import type { QueryString } from '../query-string.ts'
 import { isProtected, protectedStatusOf } from './protected-instances.ts'
 

@@ -1,7 +1,7 @@
 /** `?near`: sorts lists by the distance from a node. */
 import { routedHeader, type ClassifiedHandler } from '../../ports/route.ts'
 import type { Authorizer } from '../../ports/access.ts'
-import { roundTripMs } from '../../base/coordinate.ts'
+import { roundTripMs } from '../../domain/coordinate.ts'
 import type { StateReader } from '../../state/reader.ts'
 import type { EncodedAnswer, Question } from './answers.ts'
 import type { Call } from '../call.ts'

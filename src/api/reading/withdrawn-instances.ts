@@ -1,14 +1,8 @@
 /** How responses treat withdrawn instances, whose weight an override has set to 0. */
 import { failure } from '../../base/failure.ts'
-import { weightCheckId } from '../../base/rules/check-ids.ts'
-import {
-  candidateOf,
-  followsWeights,
-  listedIn,
-  mayBeWithdrawn,
-  worstStatus,
-} from '../../base/rules/traffic.ts'
-import type { Candidate, ShownWeights } from '../../base/rules/traffic.ts'
+import { weightCheckId } from '../../domain/check-ids.ts'
+import { candidateOf, followsWeights, listedIn, mayBeWithdrawn, worstStatus } from '../../domain/traffic.ts'
+import type { Candidate, ShownWeights } from '../../domain/traffic.ts'
 import type { CheckRecord, ServiceInstance } from '../../state/records.ts'
 import type { QueryString } from '../query-string.ts'
 

@@ -1,4 +1,4 @@
-import { promHeading, promSample } from '../../base/prometheus.ts'
+import { promHeading, promSample } from '../../formats/prometheus.ts'
 import type { MeterReport, MetricReport } from '../../ports/metrics.ts'
 import type { ApiReply } from '../../ports/request.ts'
 import { pause } from '../../base/pause.ts'

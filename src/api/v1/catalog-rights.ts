@@ -1,6 +1,6 @@
 /** The permissions needed to change the catalog. All functions throw `access.denied`. */
 import { failure } from '../../base/failure.ts'
-import { isOwnMaintenance, reservedFor } from '../../base/rules/check-ids.ts'
+import { isOwnMaintenance, reservedFor } from '../../domain/check-ids.ts'
 import { proxyKind } from '../../records/proxy.ts'
 import type { CheckData, NodeData, ServiceData } from '../../state/records.ts'
 import type { StateReader } from '../../state/reader.ts'

@@ -1,5 +1,5 @@
 /** The permissions needed for the checks of this agent. A check belongs to a service, or to the node. */
-import { defaultCheckId, reservedFor } from '../../base/rules/check-ids.ts'
+import { defaultCheckId, reservedFor } from '../../domain/check-ids.ts'
 import type { Access, Permission } from '../../ports/access.ts'
 import type { CheckDefinition } from '../../ports/local-services.ts'
 import type { CheckData } from '../../state/records.ts'

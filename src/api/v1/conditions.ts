@@ -1,6 +1,6 @@
 /** Only in Proconsul: what is wrong with the agents. For servers it works without a leader, when it is needed most. */
 import { decodeReport, reporterOf } from '../../ports/condition-report.ts'
-import { conditionTable, type ConditionKind, type Severity } from '../../base/condition-table.ts'
+import { conditionTable, type ConditionKind, type Severity } from '../../domain/condition-table.ts'
 import { failure } from '../../base/failure.ts'
 import type { ConditionGroup, NodeCondition } from '../../ports/conditions.ts'
 import { apiRequest, type ApiReply } from '../../ports/request.ts'

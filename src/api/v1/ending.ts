@@ -1,6 +1,6 @@
 /** Reads why `/v1/catalog/deregister` or a transaction removes an instance. */
 import { badRequest } from '../../base/failure.ts'
-import { endingCauses, endingOutputLengthMax, isExitCode, type Ending } from '../../base/rules/ending.ts'
+import { endingCauses, endingOutputLengthMax, isExitCode, type Ending } from '../../domain/ending.ts'
 import type { QueryString } from '../query-string.ts'
 
 /** Undefined if the request gives no cause. Throws `api.bad-request` for an invalid value. */

@@ -9,10 +9,10 @@ import {
   managedKeysRefusal,
   type KeyReport,
   type KeyTask,
-} from '../../base/rules/gossip-key.ts'
+} from '../../domain/gossip-key.ts'
 import type { Call } from '../call.ts'
 import { decodeBody, object, text } from '../../records/decode.ts'
-import { parseFlag } from '../../base/syntax/parse-flag.ts'
+import { parseFlag } from '../../formats/parse-flag.ts'
 import type { QueryString } from '../query-string.ts'
 import type { RegistryContext } from '../reading/registry-context.ts'
 import { jsonReply } from '../replies.ts'

@@ -1,7 +1,7 @@
 /** `PUT /v1/kv/KEY?expire=30s` */
 import { parseDurationMs } from '../../base/duration.ts'
 import { failure } from '../../base/failure.ts'
-import { expiryRange, isExpiry } from '../../base/rules/key-expiry.ts'
+import { expiryRange, isExpiry } from '../../domain/key-expiry.ts'
 import type { QueryString } from '../query-string.ts'
 
 /** Returns undefined for a key that does not expire. Throws `api.bad-request`. */

@@ -1,8 +1,8 @@
 /** The series that Prometheus's client libraries export for any process. They have no prefix, and exist only in that format. */
 import { readFileSync } from 'node:fs'
 import { performance } from 'node:perf_hooks'
-import { descriptors } from '../../base/files/descriptors.ts'
-import { promHeading, promSample } from '../../base/prometheus.ts'
+import { descriptors } from '../../system/files/descriptors.ts'
+import { promHeading, promSample } from '../../formats/prometheus.ts'
 
 interface ProcessMetric {
   readonly kind: 'gauge' | 'counter'

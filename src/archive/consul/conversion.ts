@@ -1,7 +1,7 @@
 /** Turns the `state.bin` of a Consul snapshot into one of ours, record by record. */
 import { failure } from '../../base/failure.ts'
-import { newestLevel } from '../../base/format-level.ts'
-import { Malformed } from '../../base/msgpack/malformed.ts'
+import { newestLevel } from '../../domain/format-level.ts'
+import { Malformed } from '../../formats/msgpack/malformed.ts'
 import { encodeFrames, type Frame } from '../../state/snapshot/frames.ts'
 import {
   kinds,
@@ -26,7 +26,7 @@ import {
   textOf,
   type Fields,
   type Value,
-} from '../../base/msgpack/value.ts'
+} from '../../formats/msgpack/value.ts'
 import type { Stamped } from '../../state/records.ts'
 import { storedKey } from '../../state/schema/rows.ts'
 import { Schema } from '../../state/schema/schema.ts'

@@ -1,7 +1,14 @@
 /** What a conversion leaves out: whole records, and fields of records that it keeps. */
 import { autopilot, check, key, node, service, session } from './catalog-records.ts'
 import { types } from './record-types.ts'
-import { fieldsOf, foreignScopeOf, plain, textOf, type Fields, type Value } from '../../base/msgpack/value.ts'
+import {
+  fieldsOf,
+  foreignScopeOf,
+  plain,
+  textOf,
+  type Fields,
+  type Value,
+} from '../../formats/msgpack/value.ts'
 import type { Type } from '../../records/types.ts'
 import { labelOf, type Table } from '../../state/schema/table.ts'
 

@@ -1,6 +1,6 @@
-import { Malformed } from '../../base/msgpack/malformed.ts'
-import { Reader } from '../../base/msgpack/reader.ts'
-import { fieldsOf, numberOf, readValue, type Value } from '../../base/msgpack/value.ts'
+import { Malformed } from '../../formats/msgpack/malformed.ts'
+import { Reader } from '../../formats/msgpack/reader.ts'
+import { fieldsOf, numberOf, readValue, type Value } from '../../formats/msgpack/value.ts'
 
 /** `type` is the number of the log command that writes such records. */
 type TakeRecord = (type: number, value: Value) => void

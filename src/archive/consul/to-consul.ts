@@ -1,6 +1,6 @@
 /** Turns our snapshots into the `state.bin` of Consul, record by record: the reverse of `Conversion`. */
-import { Writer } from '../../base/msgpack/writer.ts'
-import type { Coordinate } from '../../base/coordinate.ts'
+import { Writer } from '../../formats/msgpack/writer.ts'
+import type { Coordinate } from '../../domain/coordinate.ts'
 import type {
   AutopilotRecord,
   CheckRecord,
@@ -22,7 +22,7 @@ import { SnapshotReader } from '../../state/snapshot/snapshot-reader.ts'
 import { recordOf } from '../../state/snapshot/snapshot-restore.ts'
 import { autopilot, check, coordinate, key, node, service, session } from './catalog-records.ts'
 import { types } from './record-types.ts'
-import { fieldsOf, writeValue, type Fields, type Value } from '../../base/msgpack/value.ts'
+import { fieldsOf, writeValue, type Fields, type Value } from '../../formats/msgpack/value.ts'
 import { Schema, type TableKind } from '../../state/schema/schema.ts'
 import type { Table } from '../../state/schema/table.ts'
 

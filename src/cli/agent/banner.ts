@@ -1,7 +1,7 @@
 import type { AgentConfig } from '../../config/config.ts'
 import { describeHttp, describeHttps, describeServer } from '../../config/exposure.ts'
 import { version } from '../../base/version.ts'
-import { formatAddress, isAnyAddress } from '../../base/net/address.ts'
+import { formatAddress, isAnyAddress } from '../../base/address.ts'
 
 /** Printed before the log starts. */
 export function banner(config: AgentConfig): string {

@@ -5,9 +5,9 @@
 import { readFileSync } from 'node:fs'
 import { getHeapStatistics, setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
-import { loadMallocTrim } from '../../base/node-internals/libc.ts'
-import { MiB } from '../../base/syntax/bytes.ts'
-import { hostMemoryBytes, memory } from '../../base/system/memory.ts'
+import { loadMallocTrim } from '../../system/node-internals/libc.ts'
+import { MiB } from '../../formats/bytes.ts'
+import { hostMemoryBytes, memory } from '../../system/memory.ts'
 
 /** By then, the agent has long since joined the cluster. */
 const delayMs = 10_000

@@ -3,7 +3,7 @@
  * it, and systemd stops an agent that does not report. systemd accepts messages only from the main process.
  */
 import { closeSync } from 'node:fs'
-import { loadDatagramCalls } from '../../base/node-internals/libc.ts'
+import { loadDatagramCalls } from '../../system/node-internals/libc.ts'
 import type { Stop } from '../../base/stop.ts'
 
 /** Generous, because loading a large state may keep timers from running. */

@@ -2,8 +2,8 @@
 import type { Node } from '../../../sdk/src/index.ts'
 import type { AgentApi } from '../agent-api.ts'
 import type { Finding } from '../../archive/finding.ts'
-import { defaultNamespace } from '../../base/rules/namespace.ts'
-import { printable } from '../../base/syntax/printable.ts'
+import { defaultNamespace } from '../../domain/namespace.ts'
+import { printable } from '../../formats/printable.ts'
 import { CliError, TransientCliError } from '../cli-error.ts'
 
 export interface Instance {

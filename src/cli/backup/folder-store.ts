@@ -3,10 +3,10 @@ import { mkdir, open, readdir, rename, rm } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
-import { syncFolder } from '../../base/files/replace-file.ts'
+import { syncFolder } from '../../system/files/replace-file.ts'
 import type { Bytes } from '../../archive/encryption.ts'
 import { timeOf, type BackupStore } from './store.ts'
-import { system } from '../../base/system/system.ts'
+import { system } from '../../system/system.ts'
 
 const suffix = '.partial'
 const dayMs = 24 * 3_600_000

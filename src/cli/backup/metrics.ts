@@ -1,6 +1,6 @@
 /** The snapshot agent's metrics, in Prometheus format. */
 import { createServer, type Server } from 'node:http'
-import { promHeading, promSample } from '../../base/prometheus.ts'
+import { promHeading, promSample } from '../../formats/prometheus.ts'
 import { CliError } from '../cli-error.ts'
 import type { BackupStatus } from './status.ts'
 

@@ -1,5 +1,5 @@
 /** A backup from before a namespace was marked as production removes that protection. */
-import { defaultNamespace } from '../../base/rules/namespace.ts'
+import { defaultNamespace } from '../../domain/namespace.ts'
 import type { AgentApi } from '../agent-api.ts'
 import { CliError } from '../cli-error.ts'
 

@@ -7,7 +7,7 @@ import { noAnswer, StatusError, type CloudContext } from '../../agent/discovery/
 import { credentialsFor } from '../../agent/discovery/aws-credentials.ts'
 import { publicEndpointOf, signed, type AwsCredentials } from '../../agent/discovery/aws-request.ts'
 import { exponentialBackoff } from '../../base/backoff.ts'
-import { HttpClient, readBody, type ResponseStream } from '../../base/http/client.ts'
+import { HttpClient, readBody, type ResponseStream } from '../../net/http/client.ts'
 import { CliError } from '../cli-error.ts'
 
 export interface BucketSettings {

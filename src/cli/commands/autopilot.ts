@@ -1,6 +1,6 @@
 import { formatDurationMs } from '../../base/duration.ts'
 import { compareText } from '../../base/order.ts'
-import { exactText } from '../../base/syntax/exact-json.ts'
+import { exactText } from '../../formats/exact-json.ts'
 import { clusterFlags } from '../agent-api.ts'
 import { pairLines } from '../columns.ts'
 import { agentCommand } from '../command.ts'

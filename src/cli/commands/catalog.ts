@@ -1,6 +1,6 @@
 import type { CatalogService, Node, Service } from '../../../sdk/src/index.ts'
 import { compareKeys } from '../../base/order.ts'
-import { printable } from '../../base/syntax/printable.ts'
+import { printable } from '../../formats/printable.ts'
 import { clusterFlags, type AgentApi } from '../agent-api.ts'
 import { columns } from '../columns.ts'
 import { agentCommand } from '../command.ts'

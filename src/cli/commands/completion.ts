@@ -5,7 +5,7 @@ import { commandTable } from '../command-table.ts'
 import type { Command, Help } from '../command.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliEnvironment } from '../environment.ts'
-import { system } from '../../base/system/system.ts'
+import { system } from '../../system/system.ts'
 
 type Run = (cli: CliEnvironment, argv: readonly string[]) => void | Promise<void>
 

@@ -1,4 +1,4 @@
-import { exitCodeBeside } from '../../base/rules/ending.ts'
+import { exitCodeBeside } from '../../domain/ending.ts'
 import type { EntryJson } from '../../features/history/json.ts'
 import { clusterFlags } from '../agent-api.ts'
 import { columns } from '../columns.ts'

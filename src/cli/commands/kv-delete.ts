@@ -1,4 +1,4 @@
-import { keyPath } from '../../base/rules/key-path.ts'
+import { keyPath } from '../../domain/key-path.ts'
 import { clusterFlags, type AgentApi } from '../agent-api.ts'
 import { agentCommand } from '../command.ts'
 import { withoutEmptyParts } from '../keys.ts'

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
-import { replacePrivateFile } from '../../base/files/replace-file.ts'
-import { decodeText } from '../../base/text.ts'
+import { replacePrivateFile } from '../../system/files/replace-file.ts'
+import { decodeText } from '../../formats/text.ts'
 import { clusterFlags, type AgentApi } from '../agent-api.ts'
 import { agentCommand } from '../command.ts'
 import { CliError } from '../cli-error.ts'

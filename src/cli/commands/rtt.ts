@@ -1,5 +1,5 @@
 import type { AgentSelf, NodeCoordinate } from '../../../sdk/src/index.ts'
-import { roundTripMs } from '../../base/coordinate.ts'
+import { roundTripMs } from '../../domain/coordinate.ts'
 import type { AgentApi } from '../agent-api.ts'
 import { agentCommand } from '../command.ts'
 import { CliError } from '../cli-error.ts'

@@ -1,6 +1,6 @@
 import { spellingOf, type Block } from '../../config/values.ts'
-import { parseAddress } from '../../base/net/address.ts'
-import { exactText } from '../../base/syntax/exact-json.ts'
+import { parseAddress } from '../../base/address.ts'
+import { exactText } from '../../formats/exact-json.ts'
 import type { AgentApi } from '../agent-api.ts'
 import { agentCommand } from '../command.ts'
 import { CliError } from '../cli-error.ts'

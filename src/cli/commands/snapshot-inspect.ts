@@ -1,4 +1,4 @@
-import { defaultNamespace } from '../../base/rules/namespace.ts'
+import { defaultNamespace } from '../../domain/namespace.ts'
 import { compareText } from '../../base/order.ts'
 import { parseFlags, type FlagTable, type FlagValues } from '../../config/flags.ts'
 import { listRecords, type ShownRecord } from '../../archive/list-records.ts'

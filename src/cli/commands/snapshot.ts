@@ -17,8 +17,8 @@ import { agentCommand } from '../command.ts'
 import type { Surveyed } from '../migrate/restored.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliEnvironment } from '../environment.ts'
-import { system } from '../../base/system/system.ts'
-import { defaultNamespace } from '../../base/rules/namespace.ts'
+import { system } from '../../system/system.ts'
+import { defaultNamespace } from '../../domain/namespace.ts'
 import { inDefaultNamespace } from '../namespaces.ts'
 
 const attemptsMax = 5

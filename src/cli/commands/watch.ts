@@ -1,7 +1,7 @@
 import type { FlagValues } from '../../config/flags.ts'
 import { readSubject, type Subject } from '../../config/watches.ts'
 import { Cancellation } from '../../base/cancellation.ts'
-import { exactText, parseExact } from '../../base/syntax/exact-json.ts'
+import { exactText, parseExact } from '../../formats/exact-json.ts'
 import { createFollow } from '../../follow/follow.ts'
 import type { ApiReply, ApiRequest } from '../../ports/request.ts'
 import { followWatch } from '../../watch/follow.ts'

@@ -3,7 +3,7 @@ import { performance } from 'node:perf_hooks'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { counted } from '../../base/counted.ts'
 import { formatDurationMs, parseDurationMs } from '../../base/duration.ts'
-import { printable } from '../../base/syntax/printable.ts'
+import { printable } from '../../formats/printable.ts'
 import {
   isHealthy,
   observe,

@@ -1,6 +1,6 @@
 /** The ID that `-expect` compares. It is printed in logs, where the fast hash of a weak password would reveal it. */
 import { createHash, scryptSync } from 'node:crypto'
-import { defaultNamespace } from '../../base/rules/namespace.ts'
+import { defaultNamespace } from '../../domain/namespace.ts'
 import { actionOf, type Edit, type SourceEntry } from '../../key-plan/plan.ts'
 
 /** Each guess takes 32 MiB, and about a quarter of a second. */

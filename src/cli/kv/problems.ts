@@ -1,6 +1,6 @@
 /** The sentences for the problems of a plan. */
-import { expiryRange } from '../../base/rules/key-expiry.ts'
-import { printable } from '../../base/syntax/printable.ts'
+import { expiryRange } from '../../domain/key-expiry.ts'
+import { printable } from '../../formats/printable.ts'
 import type { Problem, ProblemCode } from '../../key-plan/problem.ts'
 import type { Rejected } from '../../key-plan/spring/yaml-dialect.ts'
 import { CliError } from '../cli-error.ts'

@@ -1,6 +1,6 @@
 /** Health proves something about a change only if the healthy instances have read it. This finds what is missing. */
 import { counted } from '../../base/counted.ts'
-import { keyPath } from '../../base/rules/key-path.ts'
+import { keyPath } from '../../domain/key-path.ts'
 import { deliveryOf, type Delivery, type Reader } from '../../key-plan/delivery.ts'
 import { instancesOf } from './health.ts'
 import { refusal } from './report.ts'

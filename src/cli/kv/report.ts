@@ -1,6 +1,6 @@
 /** What the commands for configuration share: their exit codes, arguments, and output as text or JSON. */
 import { counted } from '../../base/counted.ts'
-import { printable } from '../../base/syntax/printable.ts'
+import { printable } from '../../formats/printable.ts'
 import type { FlagTable, FlagValues } from '../../config/flags.ts'
 import { isGoodName } from '../../key-plan/plan.ts'
 import { clusterFlags, type reachFlags } from '../agent-api.ts'

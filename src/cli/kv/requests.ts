@@ -1,7 +1,7 @@
 /** The requests of the commands for configuration. Each has a limit in time and size. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { keyPath } from '../../base/rules/key-path.ts'
-import { parseExact } from '../../base/syntax/exact-json.ts'
+import { keyPath } from '../../domain/key-path.ts'
+import { parseExact } from '../../formats/exact-json.ts'
 import type { KeyReply, KeyRequest, Send } from '../../key-plan/apply.ts'
 import { storedKeyOf, type KeyJson, type StoredKey } from '../../key-plan/content.ts'
 import { countsAsAnonymous, mayHideSilently } from '../../key-plan/hidden.ts'

@@ -1,7 +1,7 @@
 /** Reads the SOURCE of `kv diff` and `kv sync`: a directory, an export, or another prefix. */
 import { createReadStream, statSync } from 'node:fs'
 import { relative, resolve } from 'node:path'
-import { namespaceFault } from '../../base/rules/namespace.ts'
+import { namespaceFault } from '../../domain/namespace.ts'
 import type { FlagTable } from '../../config/flags.ts'
 import { countEntries, readExport } from '../../key-plan/export-file.ts'
 import type { SourceEntry } from '../../key-plan/plan.ts'

@@ -1,5 +1,5 @@
 /** Reads the earlier values below a prefix, including those of deleted keys. */
-import { keyPath } from '../../base/rules/key-path.ts'
+import { keyPath } from '../../domain/key-path.ts'
 import { contentOf, type KeyJson } from '../../key-plan/content.ts'
 import type { AgentApi } from '../agent-api.ts'
 import type { KeyCall } from './report.ts'

@@ -1,5 +1,5 @@
 /** Applies edits, and tells the user what was written and how to undo it. */
-import { withoutLogin } from '../../base/net/without-login.ts'
+import { withoutLogin } from '../../net/without-login.ts'
 import type { FlagTable } from '../../config/flags.ts'
 import { apply, type Applied, type Failure } from '../../key-plan/apply.ts'
 import { batches, operationsMax } from '../../key-plan/batches.ts'

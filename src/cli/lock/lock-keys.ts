@@ -1,4 +1,4 @@
-import { keyPath } from '../../base/rules/key-path.ts'
+import { keyPath } from '../../domain/key-path.ts'
 import type { AgentApi } from '../agent-api.ts'
 
 export interface LockKey {

@@ -3,7 +3,7 @@
  * with its session, and one more key lists the holders.
  */
 import { posix } from 'node:path'
-import { semaphoreFlags } from '../../base/rules/semaphore.ts'
+import { semaphoreFlags } from '../../domain/semaphore.ts'
 import { CliError } from '../cli-error.ts'
 import { retryMs, type Contest } from './contest.ts'
 import type { LockKeys, LockState } from './lock-keys.ts'

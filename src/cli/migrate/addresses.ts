@@ -1,5 +1,5 @@
 /** Splits lists of addresses and removes their logins, although a password may contain commas too. */
-import { withoutLogin } from '../../base/net/without-login.ts'
+import { withoutLogin } from '../../net/without-login.ts'
 import { CliError } from '../cli-error.ts'
 
 const address = /^([a-z]+:\/\/)?(\[[^\]]*\]|[^:/]*)(:\d+)?(\/.*)?$/is

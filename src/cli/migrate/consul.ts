@@ -1,6 +1,6 @@
 /** Sends requests to the agents of a Consul cluster, and detects which of its servers are still running. */
-import { dial } from '../../base/dial/connect.ts'
-import { parseAddress } from '../../base/net/address.ts'
+import { dial } from '../../net/dial/connect.ts'
+import { parseAddress } from '../../base/address.ts'
 import { primaryError, CliError } from '../cli-error.ts'
 import { isConsul, serverStatusOf, type AgentSelf, type ServerStatus } from './agent-status.ts'
 import { Cluster } from './cluster.ts'

@@ -1,8 +1,8 @@
 /** What a snapshot contains, record by record, so that two clusters can be compared. Indexes do not count. */
 import { hash } from 'node:crypto'
 import { compareKeys } from '../../base/order.ts'
-import { isOfAgent } from '../../base/rules/agent-node.ts'
-import { exactText } from '../../base/syntax/exact-json.ts'
+import { isOfAgent } from '../../domain/agent-node.ts'
+import { exactText } from '../../formats/exact-json.ts'
 import type { ListedRecord, Table } from '../../state/index.ts'
 import { commandsOf } from '../../state/schema/schema.ts'
 import { labelOf } from '../../state/schema/table.ts'

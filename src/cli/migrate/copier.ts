@@ -1,5 +1,5 @@
 /** Copies Consul's state into the new cluster, without ever overwriting data that was written there. */
-import { defaultNamespace } from '../../base/rules/namespace.ts'
+import { defaultNamespace } from '../../domain/namespace.ts'
 import { TransientCliError, CliError } from '../cli-error.ts'
 import { contentOf, fetchArchive, namespacesIn, peeringsIn } from './archive.ts'
 import type { Content } from './content.ts'

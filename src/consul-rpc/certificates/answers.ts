@@ -1,7 +1,7 @@
 /** Serves Consul agents with `auto_encrypt.tls`, which get their certificate from a server. */
 import { createHash, X509Certificate } from 'node:crypto'
 import { RegistryError } from '../../base/failure.ts'
-import { numberOf, textOf, type Fields } from '../../base/msgpack/value.ts'
+import { numberOf, textOf, type Fields } from '../../formats/msgpack/value.ts'
 import type { Answer } from '../calls.ts'
 import { encodeTime } from '../methods/times.ts'
 

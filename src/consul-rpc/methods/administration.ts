@@ -1,5 +1,5 @@
 /** The methods that operators and the web UI use to inspect the cluster. */
-import { fieldsOf, numberOf, textOf, type Fields } from '../../base/msgpack/value.ts'
+import { fieldsOf, numberOf, textOf, type Fields } from '../../formats/msgpack/value.ts'
 import {
   bodyOf,
   done,

@@ -1,6 +1,6 @@
 /** Nodes, services and checks. See also `exact-records.ts`. */
-import { parseIp } from '../../base/net/ip.ts'
-import { numberOf, textOf, type Fields } from '../../base/msgpack/value.ts'
+import { parseIp } from '../../base/ip.ts'
+import { numberOf, textOf, type Fields } from '../../formats/msgpack/value.ts'
 import {
   done,
   givenOf,

@@ -1,6 +1,6 @@
 /** The servers, events and network coordinates. */
-import { Reader } from '../../base/msgpack/reader.ts'
-import { fieldsOf, readValue, textOf, type Fields } from '../../base/msgpack/value.ts'
+import { Reader } from '../../formats/msgpack/reader.ts'
+import { fieldsOf, readValue, textOf, type Fields } from '../../formats/msgpack/value.ts'
 import {
   done,
   jsonValueOf,

@@ -2,7 +2,7 @@
  * The records of a node, which its agent compares with its own. All requests have `exactHeader`, so their JSON distinguishes null from
  * empty lists and objects, and goes to the agent as it is.
  */
-import { numberOf, type Fields } from '../../base/msgpack/value.ts'
+import { numberOf, type Fields } from '../../formats/msgpack/value.ts'
 import { done, jsonValueOf, put, read, type Json, type Methods, type Parameters } from './method.ts'
 import { exactCheckResult, rowsOf } from './records.ts'
 

@@ -1,5 +1,5 @@
 /** Keys, sessions and transactions. */
-import { fieldsOf, listOf, numberOf, textOf, type Fields, type Value } from '../../base/msgpack/value.ts'
+import { fieldsOf, listOf, numberOf, textOf, type Fields, type Value } from '../../formats/msgpack/value.ts'
 import {
   givenOf,
   pathOf,

@@ -1,5 +1,5 @@
 /** The parts of Consul's service mesh that we lack. The mesh features declare the methods of all other parts. */
-import { textOf } from '../../base/msgpack/value.ts'
+import { textOf } from '../../formats/msgpack/value.ts'
 import { read, refused, Unsupported, type Methods } from './method.ts'
 import { rowsOf } from './records.ts'
 

@@ -1,6 +1,13 @@
 /** A method of Consul servers as a request to the HTTP API. Most are one line in a table. */
-import { exactText, parseExact } from '../../base/syntax/exact-json.ts'
-import { fieldsOf, mapFields, numberOf, textOf, type Fields, type Value } from '../../base/msgpack/value.ts'
+import { exactText, parseExact } from '../../formats/exact-json.ts'
+import {
+  fieldsOf,
+  mapFields,
+  numberOf,
+  textOf,
+  type Fields,
+  type Value,
+} from '../../formats/msgpack/value.ts'
 import type { ApiReply, ApiRequest } from '../../ports/request.ts'
 
 export interface Target {

@@ -1,4 +1,4 @@
-import { unixMsOf, type Value } from '../../base/msgpack/value.ts'
+import { unixMsOf, type Value } from '../../formats/msgpack/value.ts'
 
 /** Seconds between the years 1 and 1970. */
 const unixEpoch = 62_135_596_800n

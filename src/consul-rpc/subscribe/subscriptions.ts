@@ -4,7 +4,7 @@ import { Cancellation } from '../../base/cancellation.ts'
 import { codeOf } from '../../base/error-code.ts'
 import { InvariantViolation } from '../../base/invariant.ts'
 import type { Logger } from '../../base/logger.ts'
-import { foreignScopeOf, type Scope } from '../../base/msgpack/value.ts'
+import { foreignScopeOf, type Scope } from '../../formats/msgpack/value.ts'
 import { createFollow, type Follow } from '../../follow/follow.ts'
 import type { Question__Output as Question } from '../../gen/subscribe/Question.ts'
 import {

@@ -1,5 +1,5 @@
 /** What agents can subscribe to: a query of the HTTP API, and how its rows become events. */
-import { mapFields } from '../../base/msgpack/value.ts'
+import { mapFields } from '../../formats/msgpack/value.ts'
 import type { Event } from '../../gen/subscribe/Event.ts'
 import type { Instance } from '../../gen/subscribe/Instance.ts'
 import { check } from '../../records/check.ts'

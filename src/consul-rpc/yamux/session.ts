@@ -1,7 +1,7 @@
 /** The server's side of a yamux connection. Callers open all streams. */
 import type { Socket } from 'node:net'
 import type { TurnQueue } from '../../base/steps.ts'
-import type { MemoryPool } from '../../base/system/memory.ts'
+import type { MemoryPool } from '../../system/memory.ts'
 import { encodeHead, flags, FrameReader, kinds, NotYamux, windowBytes, type Frame } from './frames.ts'
 import { Stream, type StreamUser } from './stream.ts'
 

@@ -1,4 +1,4 @@
-import type { MemoryPool } from '../../base/system/memory.ts'
+import type { MemoryPool } from '../../system/memory.ts'
 import { windowBytes } from './frames.ts'
 
 /** What a stream does with its connection. */

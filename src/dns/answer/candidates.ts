@@ -6,7 +6,7 @@ import {
   worstStatus,
   type Candidate,
   type Health,
-} from '../../base/rules/traffic.ts'
+} from '../../domain/traffic.ts'
 import type { DnsConfig } from '../../config/dns.ts'
 import type { Instance } from '../directory/directory.ts'
 

@@ -1,5 +1,5 @@
 /** Which names a namespace listener or a strict port refuses. */
-import { portServes, type PortRule } from '../../base/rules/namespace.ts'
+import { portServes, type PortRule } from '../../domain/namespace.ts'
 import type { AddressOwner } from '../directory/directory.ts'
 import type { Subject } from './subject.ts'
 

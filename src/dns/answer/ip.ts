@@ -1,5 +1,5 @@
 /** IP addresses as they appear in names. */
-import { parseIp } from '../../base/net/ip.ts'
+import { parseIp } from '../../base/ip.ts'
 
 /** Parses a label such as `0a000001`. */
 export function ipOfHex(label: string): Buffer | undefined {

@@ -1,6 +1,6 @@
 /** Finds the records for a name, and prepares the answer. */
-import { isOfAgent } from '../../base/rules/agent-node.ts'
-import { listedIn } from '../../base/rules/traffic.ts'
+import { isOfAgent } from '../../domain/agent-node.ts'
+import { listedIn } from '../../domain/traffic.ts'
 import { isRefused, serversName } from './guard.ts'
 import { choiceOf, fits, hasTag, isAddressType, selectionOf } from './selection.ts'
 import { ownBytes } from '../../base/own-bytes.ts'
@@ -17,7 +17,7 @@ import {
   type QueriedName,
 } from './answer.ts'
 import { pending, type Directory, type Instance, type Node, type Pending } from '../directory/directory.ts'
-import { parseIp } from '../../base/net/ip.ts'
+import { parseIp } from '../../base/ip.ts'
 import { canTakeTraffic, evaluateChosen, evaluatorOf, type ToCandidate } from './candidates.ts'
 import { addressesMax, aliasesMax, behindMax, metaBytesMax, nameServersMax, srvMax } from './limits.ts'
 import { rcode, recordType } from './message.ts'

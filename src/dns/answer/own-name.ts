@@ -2,7 +2,7 @@
  * Some services register their own DNS name as their address, as Vault does with `vault.service.consul`. An alias to
  * that name would lead back to itself, so such an instance is at its node's address.
  */
-import { defaultNamespace } from '../../base/rules/namespace.ts'
+import { defaultNamespace } from '../../domain/namespace.ts'
 import type { Instance } from '../directory/directory.ts'
 import { hasTag } from './selection.ts'
 import { serviceAddress } from './service-rows.ts'

@@ -1,9 +1,9 @@
 /** SRV records of service instances, with additional records that save the client another query. */
-import { followsWeights, trafficWeights } from '../../base/rules/traffic.ts'
+import { followsWeights, trafficWeights } from '../../domain/traffic.ts'
 import { pointerPlaceholder, rowWithTarget, type Row, type Target } from './answer.ts'
 import type { Instance } from '../directory/directory.ts'
 import type { ToCandidate } from './candidates.ts'
-import { parseIp } from '../../base/net/ip.ts'
+import { parseIp } from '../../base/ip.ts'
 import { recordType } from './message.ts'
 import { encodeName, isHostName } from './name.ts'
 import { isPeer } from './peer-place.ts'

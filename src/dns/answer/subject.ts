@@ -1,5 +1,5 @@
 /** Parses names into the subject that they refer to. */
-import { namespaceFault } from '../../base/rules/namespace.ts'
+import { namespaceFault } from '../../domain/namespace.ts'
 import type { DeclaredName } from '../declared-name.ts'
 import { hexOfReversed, ipOfHex, isReversedNet } from './ip.ts'
 import { labelText } from './name.ts'

@@ -1,4 +1,4 @@
-import type { PortRule } from '../../base/rules/namespace.ts'
+import type { PortRule } from '../../domain/namespace.ts'
 import type { Authorizer } from '../../ports/access.ts'
 import type { Query, Topic } from '../../state/reader.ts'
 import type { CheckRecord, CheckStatus, NodeRecord, PeerOrigin, ServiceRecord } from '../../state/records.ts'

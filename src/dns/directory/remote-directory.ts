@@ -2,13 +2,13 @@
  * The registry of a client agent, and of other datacenters. Results are kept up to date
  * with blocking queries as long as they are used.
  */
-import { withNamespacePrefix } from '../../base/rules/namespace.ts'
+import { withNamespacePrefix } from '../../domain/namespace.ts'
 import type { Clock } from '../../base/clock.ts'
 import { failure } from '../../base/failure.ts'
-import type { Metrics } from '../../base/metrics.ts'
+import type { Metrics } from '../../domain/metrics.ts'
 import { codeIn } from '../../base/reply-error.ts'
 import { stopAll } from '../../base/stop.ts'
-import { heapShare } from '../../base/system/heap-share.ts'
+import { heapShare } from '../../system/heap-share.ts'
 import type { Outcome } from '../../follow/copy.ts'
 import { createFollow, decodeJson, type FollowParts } from '../../follow/follow.ts'
 import { ReplicaCache } from '../../follow/replica-cache.ts'

@@ -1,5 +1,5 @@
 /** Decodes records from the API of a server, as far as DNS needs them. */
-import { realStatus } from '../../base/rules/protected-status.ts'
+import { realStatus } from '../../domain/protected-status.ts'
 import { readStatus } from '../../consul-json/check.ts'
 import { markedWeights } from '../../consul-json/instance.ts'
 import { membersOf } from '../../records/decode.ts'

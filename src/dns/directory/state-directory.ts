@@ -3,7 +3,7 @@ import type { Clock } from '../../base/clock.ts'
 import { Listeners } from '../../base/listeners.ts'
 import type { Query, StateReader, Topic } from '../../state/reader.ts'
 import { pending, type LocalDirectory, type AddressOwner, type Pending } from './directory.ts'
-import { parseIp } from '../../base/net/ip.ts'
+import { parseIp } from '../../base/ip.ts'
 import { TimeSlice, type Steps } from '../../base/steps.ts'
 
 /** While registrations keep changing, building the map of addresses may take this share of the time. */

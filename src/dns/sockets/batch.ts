@@ -4,10 +4,10 @@
  */
 import { closeSync } from 'node:fs'
 import { isIPv6 } from 'node:net'
-import type { Address } from '../../base/net/address.ts'
+import type { Address } from '../../base/address.ts'
 import type { Logger } from '../../base/logger.ts'
 import { addressText } from '../caller.ts'
-import { parseIpAsWritten } from '../../base/net/ip.ts'
+import { parseIpAsWritten } from '../../base/ip.ts'
 import { questionBytesMax } from '../answer/message.ts'
 import { loadSystem, logFallback, type System } from './system-calls.ts'
 

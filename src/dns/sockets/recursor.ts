@@ -1,10 +1,10 @@
 /** Forwards queries for external names to other name servers. */
 import { createSocket } from 'node:dgram'
 import { isIPv6 } from 'node:net'
-import { connectAddress } from '../../base/dial/connect.ts'
-import type { Address } from '../../base/net/address.ts'
+import { connectAddress } from '../../net/dial/connect.ts'
+import type { Address } from '../../base/address.ts'
 import type { Clock } from '../../base/clock.ts'
-import { descriptors } from '../../base/files/descriptors.ts'
+import { descriptors } from '../../system/files/descriptors.ts'
 import { shuffle, type Random } from '../../base/random.ts'
 import { rcode, uint16 } from '../answer/message.ts'
 import { endOfWholeName, inLowerCase, questionAt } from '../answer/name.ts'

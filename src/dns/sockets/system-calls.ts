@@ -1,6 +1,6 @@
 /** Linux system calls that Node.js does not offer, made through the experimental `node:ffi`. */
 import type { Logger } from '../../base/logger.ts'
-import { loadBatchCalls } from '../../base/node-internals/libc.ts'
+import { loadBatchCalls } from '../../system/node-internals/libc.ts'
 
 type Call<Given extends unknown[]> = (...given: Given) => number
 

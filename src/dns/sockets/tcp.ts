@@ -1,8 +1,8 @@
 /** DNS over TCP: each message follows its length, and a connection carries many messages. */
 import { createServer, type Socket } from 'node:net'
-import { formatAddress, type Address } from '../../base/net/address.ts'
+import { formatAddress, type Address } from '../../base/address.ts'
 import { failure } from '../../base/failure.ts'
-import { descriptors, lacksDescriptor } from '../../base/files/descriptors.ts'
+import { descriptors, lacksDescriptor } from '../../system/files/descriptors.ts'
 import { TurnQueue } from '../../base/steps.ts'
 import { questionBytesMax, uint16 } from '../answer/message.ts'
 import { ordinaryRemedy, type ServingParts } from './udp.ts'

@@ -1,7 +1,7 @@
 /** Determines the addresses to listen on over UDP. */
 import { isIPv6 } from 'node:net'
 import { networkInterfaces } from 'node:os'
-import { isAnyAddress, type Address } from '../../base/net/address.ts'
+import { isAnyAddress, type Address } from '../../base/address.ts'
 import type { Clock } from '../../base/clock.ts'
 import { serveUdp, type UdpParts } from './udp.ts'
 

@@ -1,13 +1,13 @@
 /** DNS over UDP. */
 import { createSocket, type RemoteInfo } from 'node:dgram'
 import { isIPv6 } from 'node:net'
-import { formatAddress, isAnyAddress, type Address } from '../../base/net/address.ts'
+import { formatAddress, isAnyAddress, type Address } from '../../base/address.ts'
 import { failure } from '../../base/failure.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Batch, Exchange, Sender } from './batch.ts'
 import { serveWildcard } from './wildcard.ts'
 import type { Responder } from '../responder.ts'
-import { system } from '../../base/system/system.ts'
+import { system } from '../../system/system.ts'
 
 export interface ServingParts {
   readonly responder: Pick<Responder, 'answer' | 'answerLater'>

@@ -5,7 +5,7 @@
 import { closeSync } from 'node:fs'
 import { isIPv6 } from 'node:net'
 import { constants } from 'node:os'
-import type { Address } from '../../base/net/address.ts'
+import type { Address } from '../../base/address.ts'
 import { addressText } from '../caller.ts'
 import type { Responder } from '../responder.ts'
 import type { Batch } from './batch.ts'

@@ -1,5 +1,5 @@
 /** Consul's ACL RPC methods. Agents resolve their callers' tokens themselves, because they authorize their own endpoints. */
-import { fieldsOf, textOf, type Fields } from '../../base/msgpack/value.ts'
+import { fieldsOf, textOf, type Fields } from '../../formats/msgpack/value.ts'
 import type { ApiReply } from '../../ports/request.ts'
 import {
   freshnessOf,

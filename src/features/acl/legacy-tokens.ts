@@ -2,7 +2,7 @@
 import { managementPolicyId } from '../../access/built-in.ts'
 import { readPolicy } from '../../access/read-policy.ts'
 import { headOf, isPlain } from '../../access/rule.ts'
-import { textOf, type Fields } from '../../base/msgpack/value.ts'
+import { textOf, type Fields } from '../../formats/msgpack/value.ts'
 import { token } from '../../records/access.ts'
 import type { TokenRecord } from '../../state/access.ts'
 import { accessTables } from '../../state/access-reader.ts'

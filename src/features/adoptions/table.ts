@@ -1,5 +1,5 @@
 /** The replicated adoptions. Pure. */
-import { level11 } from '../../base/format-level.ts'
+import { level11 } from '../../domain/format-level.ts'
 import { field, record, stamps } from '../../records/record.ts'
 import { text, time, type TypeOf } from '../../records/types.ts'
 import { table, type Table } from '../../state/schema/table.ts'

@@ -1,6 +1,6 @@
 /** Assembles the cache of a client agent. */
 import { join } from 'node:path'
-import { defaultNamespace } from '../../base/rules/namespace.ts'
+import { defaultNamespace } from '../../domain/namespace.ts'
 import type { RouteTable } from '../../api/routing/route-table.ts'
 import type { AgentConfig } from '../../config/config.ts'
 import { settingsOf } from '../../config/feature-settings.ts'

@@ -1,5 +1,5 @@
 /** The metrics of the cache, on client agents and on servers. */
-import type { MetricTable } from '../../base/metrics.ts'
+import type { MetricTable } from '../../domain/metrics.ts'
 
 export const cacheMetrics = {
   'cache.hits': { kind: 'counter', help: 'HTTP reads that a client agent served from its cache' },
@@ -30,7 +30,7 @@ export const cacheMetrics = {
   'cache.sent_bytes': { kind: 'counter', help: 'Bytes that this server sent to caches' },
 } as const satisfies MetricTable
 
-declare module '../../base/metrics.ts' {
+declare module '../../domain/metrics.ts' {
   interface MetricTables {
     readonly cache: typeof cacheMetrics
   }

@@ -1,5 +1,5 @@
 /** Writes gauges in the Prometheus text format, incrementally and within a size limit. */
-import { promHeading, promSample } from '../../base/prometheus.ts'
+import { promHeading, promSample } from '../../formats/prometheus.ts'
 import type { Steps } from '../../base/steps.ts'
 
 /** A sample's value, followed by the value of each label. It lacks any further labels. */

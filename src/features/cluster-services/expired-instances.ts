@@ -1,8 +1,8 @@
 /** Runs on the leader: keeps the definition of an instance that its TTL removes, restores it, and forgets it after a day. */
 import type { HeldCheck } from '../../agent/local/checks/held-check.ts'
 import { masked, needsConfirmation } from '../../agent/local/checks/masks.ts'
-import { maintenanceCheckId } from '../../base/rules/check-ids.ts'
-import { endpointOf, restorableMs } from '../../base/rules/expired-instances.ts'
+import { maintenanceCheckId } from '../../domain/check-ids.ts'
+import { endpointOf, restorableMs } from '../../domain/expired-instances.ts'
 import type { Registry } from '../../ports/registry.ts'
 import type { LeaderTask } from '../../server/leader/task-loop.ts'
 import type { CheckData, ServiceData } from '../../state/records.ts'

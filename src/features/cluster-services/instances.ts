@@ -1,6 +1,6 @@
 /** Finds cluster services and their checks in the state. Pure. */
 import { rulesOf, type HeldCheck } from '../../agent/local/checks/held-check.ts'
-import { maintenanceCheckId, reservedFor } from '../../base/rules/check-ids.ts'
+import { maintenanceCheckId, reservedFor } from '../../domain/check-ids.ts'
 import type { CheckAction, CheckRules } from '../../ports/local-services.ts'
 import type { StateReader } from '../../state/reader.ts'
 import type { CheckRecord, ServiceRecord } from '../../state/records.ts'

@@ -1,5 +1,5 @@
 /** The metrics of cluster services and external checks. */
-import type { MetricTable } from '../../base/metrics.ts'
+import type { MetricTable } from '../../domain/metrics.ts'
 
 export const clusterServicesMetrics = {
   'cluster_services.instances': { kind: 'gauge', help: 'Instances that belong to the cluster' },
@@ -18,7 +18,7 @@ export const clusterServicesMetrics = {
   },
 } as const satisfies MetricTable
 
-declare module '../../base/metrics.ts' {
+declare module '../../domain/metrics.ts' {
   interface MetricTables {
     readonly clusterServices: typeof clusterServicesMetrics
   }

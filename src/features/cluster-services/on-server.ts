@@ -1,7 +1,7 @@
 /** Assembles cluster services on a server that has them enabled. */
 import { countConditions } from '../../api/count-limit.ts'
 import type { BoundRoute } from '../../api/routing/route.ts'
-import type { Condition } from '../../base/condition.ts'
+import type { Condition } from '../../domain/condition.ts'
 import { failure } from '../../base/failure.ts'
 import { stopAll, type Stop } from '../../base/stop.ts'
 import type { ApiHandler } from '../../ports/request.ts'

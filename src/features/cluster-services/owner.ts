@@ -1,9 +1,9 @@
 /** The cluster as the owner of services. It serves one request on the leader, through the agent's own handlers. */
-import { setsReason } from '../../base/rules/maintenance.ts'
+import { setsReason } from '../../domain/maintenance.ts'
 import { holdCheck, holdMaintenance, holdServiceChecks } from '../../agent/local/checks/held-check.ts'
 import { failure } from '../../base/failure.ts'
 import type { Logger } from '../../base/logger.ts'
-import { maintenanceCheckId, reservedFor } from '../../base/rules/check-ids.ts'
+import { maintenanceCheckId, reservedFor } from '../../domain/check-ids.ts'
 import type { Stop } from '../../base/stop.ts'
 import type {
   CheckDefinition,

@@ -4,9 +4,9 @@
  */
 import { ruleLevels } from '../../state/rule-levels.ts'
 import { askedId } from '../../agent/local/checks/own-check-ids.ts'
-import { parseIpAsWritten } from '../../base/net/ip.ts'
-import { maintenanceCheckId } from '../../base/rules/check-ids.ts'
-import { endpointOf } from '../../base/rules/expired-instances.ts'
+import { parseIpAsWritten } from '../../base/ip.ts'
+import { maintenanceCheckId } from '../../domain/check-ids.ts'
+import { endpointOf } from '../../domain/expired-instances.ts'
 import { field, optional, record, stamps } from '../../records/record.ts'
 import { text, textOrNone, type TypeOf } from '../../records/types.ts'
 import type { CommandResult, RegisterCommand } from '../../state/commands/command.ts'

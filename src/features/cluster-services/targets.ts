@@ -1,7 +1,7 @@
 /** Extracts the sender and the target ID from a request to the agent's routes. */
 import type { Call } from '../../api/call.ts'
 import { callerOf } from '../../api/caller-address.ts'
-import { reservedFor } from '../../base/rules/check-ids.ts'
+import { reservedFor } from '../../domain/check-ids.ts'
 import { readCheckBody } from '../../consul-json/check-body.ts'
 import type { AddressGuard } from '../../ports/local-services.ts'
 import type { ApiRequest } from '../../ports/request.ts'

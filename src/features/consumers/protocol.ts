@@ -1,6 +1,6 @@
 /** The messages with which servers query agents for their readers, and agents report them. */
 import { failure } from '../../base/failure.ts'
-import { jsonExcess } from '../../base/syntax/json-limits.ts'
+import { jsonExcess } from '../../formats/json-limits.ts'
 
 const kinds = ['service', 'query', 'key', 'prefix'] as const
 const vias = ['http', 'stream', 'dns', 'watch', 'agent'] as const

@@ -1,6 +1,6 @@
 /** Chooses the address at which callers reach a port of a container. Pure. */
-import { type Address, isAnyAddress } from '../../base/net/address.ts'
-import type { PortRule } from '../../base/rules/namespace.ts'
+import { type Address, isAnyAddress } from '../../base/address.ts'
+import type { PortRule } from '../../domain/namespace.ts'
 import type { Container, Network, Port } from './container.ts'
 import type { Problems } from './labels.ts'
 

@@ -1,6 +1,6 @@
 /** The checks of a container's service: one from its labels, and one for Docker's `HEALTHCHECK`. Pure. */
 import { parseDurationMs } from '../../base/duration.ts'
-import { type Address, formatAddress } from '../../base/net/address.ts'
+import { type Address, formatAddress } from '../../base/address.ts'
 import { parseStatus } from '../../consul-json/check.ts'
 import { checkDefinition, readCheckBody } from '../../consul-json/check-body.ts'
 import type { CheckDefinition, RunResult } from '../../ports/local-services.ts'

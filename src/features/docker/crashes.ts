@@ -4,7 +4,7 @@
  * look like a clean shutdown. So such a service stays registered, as critical, until the catalog has seen it.
  */
 import { BoundedMap } from '../../base/bounded-map.ts'
-import type { Ending } from '../../base/rules/ending.ts'
+import type { Ending } from '../../domain/ending.ts'
 
 interface Crash {
   readonly ending: Ending

@@ -1,5 +1,5 @@
 /** Distinguishes a container that was stopped from one that crashed. Pure. */
-import type { Ending } from '../../base/rules/ending.ts'
+import type { Ending } from '../../domain/ending.ts'
 
 export interface Exit {
   readonly name: string

@@ -1,5 +1,5 @@
 /** Reads the engine's stream of events, which has one JSON object on each line. */
-import { isExitCode } from '../../base/rules/ending.ts'
+import { isExitCode } from '../../domain/ending.ts'
 import type { Exit } from './endings.ts'
 
 export interface ContainerEvent {

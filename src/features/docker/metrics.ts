@@ -1,5 +1,5 @@
 /** The metrics of services from containers. */
-import type { MetricTable } from '../../base/metrics.ts'
+import type { MetricTable } from '../../domain/metrics.ts'
 
 export const dockerMetrics = {
   'docker.containers': { kind: 'gauge', help: 'Running containers whose labels name a service' },
@@ -9,7 +9,7 @@ export const dockerMetrics = {
   },
 } as const satisfies MetricTable
 
-declare module '../../base/metrics.ts' {
+declare module '../../domain/metrics.ts' {
   interface MetricTables {
     readonly docker: typeof dockerMetrics
   }

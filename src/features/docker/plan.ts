@@ -1,6 +1,6 @@
 /** Turns a container into the services that it should have. Pure. */
-import { namespaceFault } from '../../base/rules/namespace.ts'
-import { metadataFault, metadataPairsMax } from '../../base/rules/metadata.ts'
+import { namespaceFault } from '../../domain/namespace.ts'
+import { metadataFault, metadataPairsMax } from '../../domain/metadata.ts'
 import { readServiceBody, serviceRegistration } from '../../consul-json/agent-service-body.ts'
 import type { ServiceData } from '../../state/records.ts'
 import { addressOf, type Site } from './addresses.ts'

@@ -1,8 +1,8 @@
 /** A reboot stops all containers. Checks notice that by themselves; a service without one needs a stand-in until the engine responds. */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { replaceFileSync } from '../../base/files/replace-file.ts'
-import type { Boot } from '../../base/system/boot.ts'
+import { replaceFileSync } from '../../system/files/replace-file.ts'
+import type { Boot } from '../../system/boot.ts'
 import type { LocalAgent } from '../../ports/local-services.ts'
 import { ownerOf } from '../../state/container-marks.ts'
 import { crashCheck, healthCheckId } from './checks.ts'

@@ -1,7 +1,7 @@
 /** Reconciles the agent's services with its containers, and leaves all other services alone. */
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
-import type { Ending } from '../../base/rules/ending.ts'
+import type { Ending } from '../../domain/ending.ts'
 import type { Stop } from '../../base/stop.ts'
 import type { LocalAgent } from '../../ports/local-services.ts'
 import type { ServiceData } from '../../state/records.ts'

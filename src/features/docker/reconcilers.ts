@@ -1,7 +1,7 @@
 /** One reconciler for each namespace that the agent has joined. A container belongs to one, and is absent for all others. */
 import type { Logger } from '../../base/logger.ts'
-import type { Ending } from '../../base/rules/ending.ts'
-import { defaultNamespace, namespaceFault } from '../../base/rules/namespace.ts'
+import type { Ending } from '../../domain/ending.ts'
+import { defaultNamespace, namespaceFault } from '../../domain/namespace.ts'
 import { stopAll, type Stop } from '../../base/stop.ts'
 import type { LocalNamespaces } from '../../namespaces/agent/local-namespaces.ts'
 import type { LocalAgent } from '../../ports/local-services.ts'

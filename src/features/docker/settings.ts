@@ -1,5 +1,5 @@
-import { isAnyAddress } from '../../base/net/address.ts'
-import { parseIp, plainHost } from '../../base/net/ip.ts'
+import { isAnyAddress } from '../../base/address.ts'
+import { parseIp, plainHost } from '../../base/ip.ts'
 import { secret } from '../../config/converters.ts'
 import { featureSettings } from '../../config/feature-settings.ts'
 import { setting } from '../../config/setting.ts'

@@ -6,7 +6,7 @@ import {
   sendToEngine,
 } from '../../agent/local/docker-engine.ts'
 import type { Clock } from '../../base/clock.ts'
-import { type Ending, isExitCode } from '../../base/rules/ending.ts'
+import { type Ending, isExitCode } from '../../domain/ending.ts'
 import type { Stop } from '../../base/stop.ts'
 import {
   type Container,

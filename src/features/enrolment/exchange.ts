@@ -1,9 +1,9 @@
 /** The one request that the server port takes from anybody: a line of JSON in each direction, over TLS. */
 import { once } from 'node:events'
 import type { Socket } from 'node:net'
-import { dial } from '../../base/dial/connect.ts'
-import { parseAddress } from '../../base/net/address.ts'
-import { connectTls } from '../../base/tls/sockets.ts'
+import { dial } from '../../net/dial/connect.ts'
+import { parseAddress } from '../../base/address.ts'
+import { connectTls } from '../../net/tls/sockets.ts'
 import type { PoolMember } from '../../gossip/index.ts'
 import type { TlsSettings } from '../../ports/tls.ts'
 import { checkServer, serverName } from '../../rpc/agent-name.ts'

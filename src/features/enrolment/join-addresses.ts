@@ -1,4 +1,4 @@
-import { formatAddress } from '../../base/net/address.ts'
+import { formatAddress } from '../../base/address.ts'
 import { isCloudSearch } from '../../config/clouds.ts'
 import { resolveAddress } from '../../gossip/index.ts'
 

@@ -1,8 +1,8 @@
 /** The cluster key and the invitation, and the secured configuration that they stand for. */
 import { existsSync, readFileSync } from 'node:fs'
-import { level11 } from '../../base/format-level.ts'
+import { level11 } from '../../domain/format-level.ts'
 import { Secret } from '../../base/secret.ts'
-import { decodeText } from '../../base/text.ts'
+import { decodeText } from '../../formats/text.ts'
 import type { Choices } from '../../config/choices.ts'
 import { featureSettings } from '../../config/feature-settings.ts'
 import type { Variables } from '../../config/image-variables.ts'

@@ -1,6 +1,6 @@
 /** The replicated records of a secured cluster, and the one command that changes them together with their tokens. Pure. */
 import { operatorAccessorId, replicationAccessorId } from '../../access/built-in.ts'
-import { level11 } from '../../base/format-level.ts'
+import { level11 } from '../../domain/format-level.ts'
 import { field, record, stamps } from '../../records/record.ts'
 import { choice, count, flag, list, text, texts, time, type TypeOf } from '../../records/types.ts'
 import { accessTables } from '../../state/access-reader.ts'

@@ -2,8 +2,8 @@
  * The SDK puts its instance into maintenance before it deregisters. Maintenance normally means that an operator has taken over, and ends an
  * outage. So restarting a failing service would resolve its alert, and a restart loop would never page. These rules tell the two apart.
  */
-import { shutdownReason } from '../../base/rules/maintenance.ts'
-import { nodeMaintenanceId, serviceMaintenancePrefix } from '../../base/rules/check-ids.ts'
+import { shutdownReason } from '../../domain/maintenance.ts'
+import { nodeMaintenanceId, serviceMaintenancePrefix } from '../../domain/check-ids.ts'
 import type { Departure } from '../../state/catalog/departures.ts'
 import type { CheckRecord } from '../../state/index.ts'
 import type { Status, Timeline } from './records.ts'

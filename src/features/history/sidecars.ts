@@ -1,6 +1,6 @@
 /** A sidecar is in maintenance while its instance is, because its checks fail as soon as the work begins. */
 import { compareText } from '../../base/order.ts'
-import { maintenanceCheckId } from '../../base/rules/check-ids.ts'
+import { maintenanceCheckId } from '../../domain/check-ids.ts'
 import type { Host } from '../../state/catalog/host.ts'
 import type { CheckRecord } from '../../state/index.ts'
 import type { Timeline } from './records.ts'

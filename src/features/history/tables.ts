@@ -1,5 +1,5 @@
 /** The replicated history. Once a limit is set, it is updated in the same log entry as the catalog. */
-import { level11 } from '../../base/format-level.ts'
+import { level11 } from '../../domain/format-level.ts'
 import { ruleLevels } from '../../state/rule-levels.ts'
 import {
   customTable,

@@ -1,5 +1,5 @@
 /** Reads a Service's annotations: whether to register it, and with which instance settings. Pure. */
-import { metadataFault, metadataPairsMax } from '../../base/rules/metadata.ts'
+import { metadataFault, metadataPairsMax } from '../../domain/metadata.ts'
 import { sourceMeta } from './marks.ts'
 import { annotationPrefix, type Service } from './objects.ts'
 import type { KubernetesSettings } from './settings.ts'

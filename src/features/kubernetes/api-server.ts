@@ -3,7 +3,7 @@ import type { CloudContext } from '../../agent/discovery/ask.ts'
 import { readCluster } from '../../agent/discovery/kubeconfig.ts'
 import type { Cancellation } from '../../base/cancellation.ts'
 import type { Clock } from '../../base/clock.ts'
-import { HttpClient, readBody, type HttpRequest, type OpenResponse } from '../../base/http/client.ts'
+import { HttpClient, readBody, type HttpRequest, type OpenResponse } from '../../net/http/client.ts'
 import { pause } from '../../base/pause.ts'
 
 interface Connection {

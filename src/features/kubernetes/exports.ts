@@ -1,5 +1,5 @@
 /** Computes the Services and EndpointSlices for exported instances, and the writes that bring the cluster in line. Pure. */
-import { formatIp, parseIp } from '../../base/net/ip.ts'
+import { formatIp, parseIp } from '../../base/ip.ts'
 import { compareKeys } from '../../base/order.ts'
 import { endpointsOf, type HealthRow } from '../mesh/watch/endpoints.ts'
 import {

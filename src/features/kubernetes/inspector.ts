@@ -1,7 +1,7 @@
 /** Fetches individual pods, because a slice does not show why a pod is not ready or has left. */
 import type { Cancellation } from '../../base/cancellation.ts'
 import type { Clock } from '../../base/clock.ts'
-import type { Ending } from '../../base/rules/ending.ts'
+import type { Ending } from '../../domain/ending.ts'
 import { isRefusal, type ApiServer } from './api-server.ts'
 import type { Pod } from './difference.ts'
 import { endingOf, stopped, notReadyReasonOf, type RawPod } from './pods.ts'

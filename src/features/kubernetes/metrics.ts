@@ -1,5 +1,5 @@
 /** The metrics of the sync with Kubernetes. */
-import type { MetricTable } from '../../base/metrics.ts'
+import type { MetricTable } from '../../domain/metrics.ts'
 
 export const kubernetesMetrics = {
   'kubernetes.locks': { kind: 'gauge', help: 'Sync directions for which this agent is the writer' },
@@ -10,7 +10,7 @@ export const kubernetesMetrics = {
   },
 } as const satisfies MetricTable
 
-declare module '../../base/metrics.ts' {
+declare module '../../domain/metrics.ts' {
   interface MetricTables {
     readonly kubernetes: typeof kubernetesMetrics
   }

@@ -1,5 +1,5 @@
 /** Derives from a pod's status why it is not ready or has left its Service. Pure. */
-import { endingOutputLengthMax, isExitCode, type Ending } from '../../base/rules/ending.ts'
+import { endingOutputLengthMax, isExitCode, type Ending } from '../../domain/ending.ts'
 import type { RawObject } from './objects.ts'
 
 interface Exit {

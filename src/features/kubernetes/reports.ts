@@ -1,6 +1,6 @@
 /** Reports sync problems in the log and as conditions. */
 import type { Clock } from '../../base/clock.ts'
-import type { Condition } from '../../base/condition.ts'
+import type { Condition } from '../../domain/condition.ts'
 import type { Logger } from '../../base/logger.ts'
 import { isDenial } from '../../base/reply-error.ts'
 import { isRefusal } from './api-server.ts'

@@ -1,6 +1,6 @@
 /** The leader reports Kubernetes cluster nodes that no agent is syncing. */
 import type { Clock } from '../../base/clock.ts'
-import type { Condition } from '../../base/condition.ts'
+import type { Condition } from '../../domain/condition.ts'
 import type { StateReader } from '../../state/index.ts'
 import type { FeatureOnServer, ServerPorts } from '../feature.ts'
 import { isFromKubernetes, lockFolderOf, lockKeyOf, locksFolder, type Direction } from './marks.ts'

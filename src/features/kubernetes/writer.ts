@@ -1,7 +1,7 @@
 /** Keeps the node's instances in sync with the cluster, for one term of the lock. */
 import type { Clock } from '../../base/clock.ts'
 import { pause } from '../../base/pause.ts'
-import { endingQuery, type Ending } from '../../base/rules/ending.ts'
+import { endingQuery, type Ending } from '../../domain/ending.ts'
 import type { Follow } from '../../follow/follow.ts'
 import { indexIn, isPartial, type ApiReply } from '../../ports/request.ts'
 import { podStartingOutput } from '../../state/container-marks.ts'

@@ -1,5 +1,5 @@
 /** The virtual IP of each service in the mesh, and its records as Consul's snapshots have them. */
-import { fieldsOf, textOf } from '../../base/msgpack/value.ts'
+import { fieldsOf, textOf } from '../../formats/msgpack/value.ts'
 import { field, internal, record, stamps, within } from '../../records/record.ts'
 import { count, flag, text, type Type, type TypeOf } from '../../records/types.ts'
 import type { Query, StateReader } from '../../state/reader.ts'

@@ -1,6 +1,6 @@
 /** Servers compare their watches through a gossip tag, because only the leader's watches run. */
 import { hash } from 'node:crypto'
-import type { Condition } from '../../base/condition.ts'
+import type { Condition } from '../../domain/condition.ts'
 import type { GossipPool } from '../../gossip/index.ts'
 import type { HealthWatch } from './settings.ts'
 

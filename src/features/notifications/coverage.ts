@@ -2,7 +2,7 @@
  * Selects what a watch has to announce in each of its namespaces, and combines that into the input of one
  * planner. A `Selection` sees one registry, so its rows get their namespace only here. Pure.
  */
-import { defaultNamespace } from '../../base/rules/namespace.ts'
+import { defaultNamespace } from '../../domain/namespace.ts'
 import type { Steps } from '../../base/steps.ts'
 import { authorizerIn, type Authorizer } from '../../ports/access.ts'
 import type { StateReader } from '../../state/index.ts'

@@ -2,7 +2,7 @@
 import { createHmac } from 'node:crypto'
 import { HandlerRefusal, runHandler } from '../../agent/programs/watch-handlers.ts'
 import { formatDurationMs } from '../../base/duration.ts'
-import { sameMethod } from '../../base/http/redirects.ts'
+import { sameMethod } from '../../net/http/redirects.ts'
 import type { WatchHandler } from '../../config/watches.ts'
 import { formats, isRefusal, type Format } from './formats.ts'
 import type { Outgoing } from './records.ts'

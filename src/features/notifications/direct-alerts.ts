@@ -4,7 +4,7 @@
  */
 import { exponentialBackoff } from '../../base/backoff.ts'
 import { Cancellation } from '../../base/cancellation.ts'
-import type { ConditionCode } from '../../base/condition.ts'
+import type { ConditionCode } from '../../domain/condition.ts'
 import { pause } from '../../base/pause.ts'
 import type { Stop } from '../../base/stop.ts'
 import type { GossipPool } from '../../gossip/index.ts'

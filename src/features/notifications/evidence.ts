@@ -1,5 +1,5 @@
 /** A failing check with all the fields that filters can use, and the size-limited part of it that is stored. Pure. */
-import { exitCodeBeside } from '../../base/rules/ending.ts'
+import { exitCodeBeside } from '../../domain/ending.ts'
 import type { StateReader } from '../../state/index.ts'
 import type { CheckState, Entry, Loss, Timeline } from '../history/records.ts'
 import {

@@ -4,7 +4,7 @@ import type { Comparison, Expression } from '../../api/filter/expression.ts'
 import type { Field, Fields } from '../../api/filter/fields.ts'
 import { parse } from '../../api/filter/parse.ts'
 import { unlimited } from '../../base/budget.ts'
-import { defaultNamespace } from '../../base/rules/namespace.ts'
+import { defaultNamespace } from '../../domain/namespace.ts'
 
 /** By selector. */
 export type FilterRow = Readonly<Record<'Node' | 'ServiceID' | 'CheckID', string> & Record<string, unknown>>

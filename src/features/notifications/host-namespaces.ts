@@ -1,5 +1,5 @@
 /** Every agent's host fails in `default`, so only its instances tell a dev laptop from a host of prod. Pure. */
-import { defaultNamespace } from '../../base/rules/namespace.ts'
+import { defaultNamespace } from '../../domain/namespace.ts'
 import { authorizerIn } from '../../ports/access.ts'
 import { isExternalNode } from '../../state/catalog/agent-nodes.ts'
 import { serfHealth } from '../../state/catalog/serf-health.ts'

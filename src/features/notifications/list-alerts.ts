@@ -8,7 +8,7 @@ import {
   seesService,
   type Visibility,
 } from '../../api/reading/visibility.ts'
-import { defaultNamespace } from '../../base/rules/namespace.ts'
+import { defaultNamespace } from '../../domain/namespace.ts'
 import { forEachInSteps, runSteps, type Steps } from '../../base/steps.ts'
 import { enclosed, encodeRows } from '../../consul-json/encode.ts'
 import { authorizerIn, type Authorizer } from '../../ports/access.ts'

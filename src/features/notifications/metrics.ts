@@ -1,5 +1,5 @@
 /** The metrics of notifications. */
-import type { MetricTable } from '../../base/metrics.ts'
+import type { MetricTable } from '../../domain/metrics.ts'
 
 export const notificationMetrics = {
   'notifications.delivered': {
@@ -24,7 +24,7 @@ export const notificationMetrics = {
   },
 } as const satisfies MetricTable
 
-declare module '../../base/metrics.ts' {
+declare module '../../domain/metrics.ts' {
   interface MetricTables {
     readonly notification: typeof notificationMetrics
   }

@@ -1,7 +1,7 @@
 /** Runs the watches while this server leads. */
 import { isDeepStrictEqual } from 'node:util'
 import { Cancellation } from '../../base/cancellation.ts'
-import type { Condition } from '../../base/condition.ts'
+import type { Condition } from '../../domain/condition.ts'
 import { runSteps } from '../../base/steps.ts'
 import { statesOf } from '../../ports/namespaces.ts'
 import type { StateReader } from '../../state/index.ts'

@@ -1,5 +1,5 @@
 /** The replicated records of notifications. Times are the leader's, in seconds since 1970. */
-import { defaultNamespace } from '../../base/rules/namespace.ts'
+import { defaultNamespace } from '../../domain/namespace.ts'
 import { field, optional, record, stamps } from '../../records/record.ts'
 import {
   choice,

@@ -1,7 +1,7 @@
 /** Delivers one watch's queue, in order but for `overtaking.ts`. A message that the receiver keeps rejecting does not block the next. */
 import { exponentialBackoff } from '../../base/backoff.ts'
 import { Cancellation } from '../../base/cancellation.ts'
-import type { Meter } from '../../base/metrics.ts'
+import type { Meter } from '../../domain/metrics.ts'
 import { pause } from '../../base/pause.ts'
 import { timeOfSeconds } from '../../consul-json/kv.ts'
 import type { Tools } from '../../ports/tools.ts'

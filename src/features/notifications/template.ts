@@ -1,6 +1,6 @@
 /** Templates for JSON bodies, with Mustache variables and sections. A value can never break out of its string. Pure. */
-import { nearest } from '../../base/syntax/nearest.ts'
-import { parseJson, placeAt } from '../../base/text.ts'
+import { nearest } from '../../formats/nearest.ts'
+import { parseJson, placeAt } from '../../formats/text.ts'
 
 /** The variables of a template. The rows of a list also see the variables around it. */
 export interface View {

@@ -1,7 +1,7 @@
 /** The title and the text of a message, as users read them. Pure. */
 import { counted } from '../../base/counted.ts'
-import { defaultNamespace } from '../../base/rules/namespace.ts'
-import { printable } from '../../base/syntax/printable.ts'
+import { defaultNamespace } from '../../domain/namespace.ts'
+import { printable } from '../../formats/printable.ts'
 import { causeOf, isCondition, isOfNode, isReturn, isWhole, serviceOf, wholeChecks } from './records.ts'
 import { isOfPeer, namespaceOf, originOf, qualified, serviceKey, withoutNamespace } from './records.ts'
 import type { Change, Facts, Outgoing } from './records.ts'

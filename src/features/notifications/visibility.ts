@@ -1,6 +1,6 @@
 /** Detects when a watch's token hides so much that it is probably a mistake. */
 import { seesNode, seesService } from '../../api/reading/visibility.ts'
-import { defaultNamespace } from '../../base/rules/namespace.ts'
+import { defaultNamespace } from '../../domain/namespace.ts'
 import { authorizerIn, hasRightIn, type Authorizer } from '../../ports/access.ts'
 import type { StateReader } from '../../state/index.ts'
 import { historyTimelines } from '../history/tables.ts'

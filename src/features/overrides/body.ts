@@ -1,7 +1,7 @@
 /** Reads the body of `PUT /v1/catalog/override`. Pure. */
 import { formatDurationMs } from '../../base/duration.ts'
 import { badRequest } from '../../base/failure.ts'
-import { metadataFault, metadataPairsMax } from '../../base/rules/metadata.ts'
+import { metadataFault, metadataPairsMax } from '../../domain/metadata.ts'
 import {
   decodeBody,
   dictionary,

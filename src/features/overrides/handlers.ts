@@ -6,7 +6,7 @@ import { read, removeNothing, write, type RegistryContext } from '../../api/read
 import type { Rights } from '../../api/rights.ts'
 import { nodeNameIn } from '../../api/v1/catalog-rights.ts'
 import { badRequest, failure } from '../../base/failure.ts'
-import { level11 } from '../../base/format-level.ts'
+import { level11 } from '../../domain/format-level.ts'
 import { encodeRows } from '../../consul-json/encode.ts'
 import type { ApiReply } from '../../ports/request.ts'
 import { authorFields } from '../../state/author.ts'

@@ -3,7 +3,7 @@
  * a copy, as a field of its own that no request can change. Runs inside log entries. Pure.
  */
 import { ruleLevels } from '../../state/rule-levels.ts'
-import { isOfAgent } from '../../base/rules/agent-node.ts'
+import { isOfAgent } from '../../domain/agent-node.ts'
 import { isExternalNode } from '../../state/catalog/agent-nodes.ts'
 import { serfHealth } from '../../state/catalog/serf-health.ts'
 import type { RowReader, Rows } from '../../state/schema/rows.ts'

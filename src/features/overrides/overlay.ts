@@ -1,6 +1,6 @@
 /** How an override combines with what is registered. Pure. */
-import { maintenanceCheckId, maintenanceCheckName } from '../../base/rules/check-ids.ts'
-import type { ShownWeights } from '../../base/rules/traffic.ts'
+import { maintenanceCheckId, maintenanceCheckName } from '../../domain/check-ids.ts'
+import type { ShownWeights } from '../../domain/traffic.ts'
 import type { Overlay } from '../../state/catalog/overlay.ts'
 import type { Labels } from '../../state/records.ts'
 import { foldCase } from '../../state/topics.ts'

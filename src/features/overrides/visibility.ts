@@ -6,7 +6,7 @@ import {
   seesService,
   type Visibility,
 } from '../../api/reading/visibility.ts'
-import { mapFields } from '../../base/msgpack/value.ts'
+import { mapFields } from '../../formats/msgpack/value.ts'
 import { filterInSteps } from '../../base/steps.ts'
 import type { Authorizer } from '../../ports/access.ts'
 import type { OverlayTarget } from '../../state/catalog/overlay.ts'

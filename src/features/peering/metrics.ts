@@ -1,5 +1,5 @@
 /** The metrics of peerings, under Consul's names. */
-import type { MetricTable } from '../../base/metrics.ts'
+import type { MetricTable } from '../../domain/metrics.ts'
 
 export const peeringMetrics = {
   'peering.healthy': {
@@ -12,7 +12,7 @@ export const peeringMetrics = {
   },
 } as const satisfies MetricTable
 
-declare module '../../base/metrics.ts' {
+declare module '../../domain/metrics.ts' {
   interface MetricTables {
     readonly peering: typeof peeringMetrics
   }

@@ -2,7 +2,7 @@
 import type { Cancellation } from '../../base/cancellation.ts'
 import { formatDurationMs } from '../../base/duration.ts'
 import type { Fields } from '../../base/logger.ts'
-import type { Meter } from '../../base/metrics.ts'
+import type { Meter } from '../../domain/metrics.ts'
 import type { Tools } from '../../ports/tools.ts'
 import { postponedMs } from '../../server/leader/lifetimes.ts'
 import type { LeaderTask } from '../../server/leader/task-loop.ts'

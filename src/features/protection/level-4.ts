@@ -1,5 +1,5 @@
 /** The rules of release 0.4.0. They hold for a service until the leader converts it, and must never change. */
-import { isMaintenanceId } from '../../base/rules/check-ids.ts'
+import { isMaintenanceId } from '../../domain/check-ids.ts'
 import type { CheckRecord, ServiceInstance } from '../../state/index.ts'
 import { earliest, forget, recentOf, remove, setPhase, store, type Entry, type Recent } from './counts.ts'
 import {

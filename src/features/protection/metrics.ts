@@ -1,5 +1,5 @@
 /** The metrics of protection against mass failure. */
-import type { MetricTable } from '../../base/metrics.ts'
+import type { MetricTable } from '../../domain/metrics.ts'
 
 export const protectionMetrics = {
   'protection.services': {
@@ -21,7 +21,7 @@ export const protectionMetrics = {
   },
 } as const satisfies MetricTable
 
-declare module '../../base/metrics.ts' {
+declare module '../../domain/metrics.ts' {
   interface MetricTables {
     readonly protection: typeof protectionMetrics
   }

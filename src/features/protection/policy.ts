@@ -1,5 +1,5 @@
 /** Parses the metadata with which a service requests protection. Pure. */
-import { duration, threshold, valueOf, window, type Option } from '../../base/rules/protection-options.ts'
+import { duration, threshold, valueOf, window, type Option } from '../../domain/protection-options.ts'
 import type { ServiceRecord } from '../../state/records.ts'
 import type { Policy } from './records.ts'
 

@@ -1,6 +1,6 @@
 /** The rules of docs/protection.md, numbered as they are there. Pure: they run inside log entries. */
-import { isMaintenanceId } from '../../base/rules/check-ids.ts'
-import { markKindOf } from '../../base/rules/marks.ts'
+import { isMaintenanceId } from '../../domain/check-ids.ts'
+import { markKindOf } from '../../domain/marks.ts'
 import type { ServiceInstance } from '../../state/index.ts'
 import { sameContent } from '../../state/tables/same-content.ts'
 import { earliest, forget, recentOf, setPhase, store, update, type Entry, type Recent } from './counts.ts'

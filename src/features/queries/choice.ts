@@ -1,12 +1,6 @@
 /** Selects and sorts the instances for a prepared query. */
 import { shuffle } from '../../base/random.ts'
-import {
-  candidateOf,
-  listedIn,
-  trafficWeights,
-  worstStatus,
-  type Candidate,
-} from '../../base/rules/traffic.ts'
+import { candidateOf, listedIn, trafficWeights, worstStatus, type Candidate } from '../../domain/traffic.ts'
 import { distanceFrom, nearestFirst } from '../../api/reading/near.ts'
 import { localNodeOf } from '../../api/reading/peers.ts'
 import { isProtected } from '../../api/reading/protected-instances.ts'

@@ -1,5 +1,5 @@
 /** The prepared query RPC methods that Consul agents call. */
-import { fieldsOf, numberOf, textOf, type Fields } from '../../base/msgpack/value.ts'
+import { fieldsOf, numberOf, textOf, type Fields } from '../../formats/msgpack/value.ts'
 import {
   givenOf,
   pathOf,

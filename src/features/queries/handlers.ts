@@ -30,7 +30,7 @@ import { hasName, visibleQueries, visibleQuery, withoutToken } from './visibilit
 import type { Rights } from '../../api/rights.ts'
 import { emptyReply, encodedReply, errorReply, jsonReply, notAllowed } from '../../api/replies.ts'
 import { runSteps } from '../../base/steps.ts'
-import { parseFlag } from '../../base/syntax/parse-flag.ts'
+import { parseFlag } from '../../formats/parse-flag.ts'
 import { askingNode } from '../../api/v1/session.ts'
 import type { Receipt } from '../../ports/stamp.ts'
 

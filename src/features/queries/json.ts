@@ -1,7 +1,7 @@
 /** Prepared queries as callers send them. */
 import { parseDurationMs } from '../../base/duration.ts'
 import { badRequest, failure } from '../../base/failure.ts'
-import { metadataFault, metadataPairsMax } from '../../base/rules/metadata.ts'
+import { metadataFault, metadataPairsMax } from '../../domain/metadata.ts'
 import { durationFault } from '../../consul-json/session-body.ts'
 import { decodeBody } from '../../records/decode.ts'
 import {

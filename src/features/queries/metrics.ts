@@ -1,11 +1,11 @@
 /** The metrics of prepared queries. */
-import type { MetricTable } from '../../base/metrics.ts'
+import type { MetricTable } from '../../domain/metrics.ts'
 
 export const queryMetrics = {
   'prepared-query.apply': { kind: 'sample', help: 'Time to write a prepared query' },
 } as const satisfies MetricTable
 
-declare module '../../base/metrics.ts' {
+declare module '../../domain/metrics.ts' {
   interface MetricTables {
     readonly query: typeof queryMetrics
   }

@@ -1,5 +1,5 @@
 /** Prepared queries: saved searches for service instances. Fields have the same meaning as in Consul. */
-import { fieldsOf, foreignScopeOf, listOf, type Value } from '../../base/msgpack/value.ts'
+import { fieldsOf, foreignScopeOf, listOf, type Value } from '../../formats/msgpack/value.ts'
 import { badRequest } from '../../base/failure.ts'
 import { unsupportedWith } from '../../records/decode.ts'
 import { field, record, stamps, within } from '../../records/record.ts'

@@ -1,7 +1,7 @@
 /** Templates: prepared queries that apply to every name with their prefix. */
 import { Budget } from '../../base/budget.ts'
 import { failure, isFailure } from '../../base/failure.ts'
-import { compileCost, compilePattern, type Pattern } from '../../base/pattern.ts'
+import { compileCost, compilePattern, type Pattern } from '../../formats/pattern.ts'
 import type { PreparedQueryData, Search } from './record.ts'
 
 /** Compiled once for each query; records never change. */

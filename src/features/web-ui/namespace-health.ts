@@ -8,7 +8,7 @@ import {
 } from '../../api/reading/visibility.ts'
 import { hiddenPartOf } from '../../api/v1/internal-ui.ts'
 import { compareText } from '../../base/order.ts'
-import { maintenanceCheckId } from '../../base/rules/check-ids.ts'
+import { maintenanceCheckId } from '../../domain/check-ids.ts'
 import type { Steps } from '../../base/steps.ts'
 import type { Authorizer } from '../../ports/access.ts'
 import type { CheckRecord, StateReader } from '../../state/index.ts'

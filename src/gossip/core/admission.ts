@@ -1,7 +1,7 @@
 /** Decides which members are admitted to the pool. */
 import { failure } from '../../base/failure.ts'
 import type { PoolMember, PoolSettings } from '../ports.ts'
-import { formatIp } from '../../base/net/ip.ts'
+import { formatIp } from '../../base/ip.ts'
 import { decodeTags, encodeTags, type Tags } from '../wire/serf-messages.ts'
 import type { Alive } from '../wire/swim-messages.ts'
 import type { Peer, Versions } from './roster.ts'

@@ -1,5 +1,5 @@
 /** The gossip about members. Each member has at most one message, in the queue of its urgency. */
-import { parseIp } from '../../base/net/ip.ts'
+import { parseIp } from '../../base/ip.ts'
 import { encodeSwim, type Accusation } from '../wire/swim-messages.ts'
 import { BroadcastQueue, type Broadcast } from './broadcast-queue.ts'
 import { peersMax, type Peer } from './roster.ts'

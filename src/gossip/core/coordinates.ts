@@ -1,4 +1,4 @@
-import type { Coordinate } from '../../base/coordinate.ts'
+import type { Coordinate } from '../../domain/coordinate.ts'
 import type { Random } from '../../base/random.ts'
 import { decodeCoordinate, encodeCoordinate } from '../wire/coordinate-message.ts'
 import { afterGravity, afterRoundTrip, unexplainedSeconds, isUsable, origin } from './vivaldi.ts'

@@ -1,6 +1,6 @@
-import type { Address } from '../../base/net/address.ts'
+import type { Address } from '../../base/address.ts'
 import type { PoolMember, PoolSettings } from '../ports.ts'
-import { formatIp, parseIp } from '../../base/net/ip.ts'
+import { formatIp, parseIp } from '../../base/ip.ts'
 import { decodeConflictAnswer, encodeConflictAnswer } from '../wire/serf-messages.ts'
 import type { Context } from './context.ts'
 import type { Queries } from './queries.ts'

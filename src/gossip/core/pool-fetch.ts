@@ -1,10 +1,10 @@
 /** After a short answer, gets the rest of the pool: from other members, and at last from a server. */
 import { exponentialBackoff } from '../../base/backoff.ts'
 import type { Logger } from '../../base/logger.ts'
-import { formatAddress, type Address } from '../../base/net/address.ts'
+import { formatAddress, type Address } from '../../base/address.ts'
 import type { Stop } from '../../base/stop.ts'
 import type { ShortJoinRules } from '../ports.ts'
-import { formatIp } from '../../base/net/ip.ts'
+import { formatIp } from '../../base/ip.ts'
 import { peerStates, type NodeState } from '../wire/swim-messages.ts'
 import type { Context } from './context.ts'
 import { peersMax, sameAddress, type Peer } from './roster.ts'

@@ -1,8 +1,8 @@
 /** Queries to many members: sending them, answering them, and relaying answers. */
-import type { Address } from '../../base/net/address.ts'
+import type { Address } from '../../base/address.ts'
 import { failure } from '../../base/failure.ts'
 import type { PoolMember, Query, QueryListener, ReceivedQuery } from '../ports.ts'
-import { formatIp, parseIp } from '../../base/net/ip.ts'
+import { formatIp, parseIp } from '../../base/ip.ts'
 import {
   encodeRelay,
   queryFlag,

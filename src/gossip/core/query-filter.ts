@@ -1,7 +1,7 @@
 /** Filters that select the members a query is meant for. */
 import { Budget } from '../../base/budget.ts'
 import { isFailure } from '../../base/failure.ts'
-import { compilePattern } from '../../base/pattern.ts'
+import { compilePattern } from '../../formats/pattern.ts'
 import type { PoolMember, Query } from '../ports.ts'
 import { decodeFilter, encodeFilter } from '../wire/query-messages.ts'
 

@@ -1,6 +1,6 @@
 /** Reads the members in the states that others send. Decoding tags is the main cost, so it happens at most once for each. */
 import type { PoolMember, PoolSettings } from '../ports.ts'
-import { formatIp } from '../../base/net/ip.ts'
+import { formatIp } from '../../base/ip.ts'
 import { peerStates, type NodeState } from '../wire/swim-messages.ts'
 import { describe, describeCandidate, refusalReason, type Candidate } from './admission.ts'
 import type { Context } from './context.ts'

@@ -2,7 +2,7 @@
  * Which members a short join carries. The whole state of a large pool takes a server many milliseconds, for each of thousands of
  * newcomers. So it sends only the members that decide about the join, and a few from which the newcomer can get the rest.
  */
-import type { Address } from '../../base/net/address.ts'
+import type { Address } from '../../base/address.ts'
 import { shortJoinTag, type ShortJoinRules } from '../ports.ts'
 import type { PushPull } from '../wire/frame.ts'
 import { decodeSharedState } from '../wire/serf-messages.ts'

@@ -2,7 +2,7 @@
  * Vivaldi network coordinates (Dabek, Cox, Kaashoek, Morris 2004): the position of each member is derived from the round
  * trip times of probes. Constants and extensions are those of serf, since all members must compute compatible coordinates.
  */
-import { rawDistance, roundTripMs, type Coordinate } from '../../base/coordinate.ts'
+import { rawDistance, roundTripMs, type Coordinate } from '../../domain/coordinate.ts'
 import type { Random } from '../../base/random.ts'
 
 const dimensions = 8

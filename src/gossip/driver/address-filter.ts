@@ -1,5 +1,5 @@
 import { BlockList, isIP } from 'node:net'
-import { formatIp, parseIp } from '../../base/net/ip.ts'
+import { formatIp, parseIp } from '../../base/ip.ts'
 
 /**
  * Returns a function that checks whether an address is in one of these networks (`10.0.0.0/8`).

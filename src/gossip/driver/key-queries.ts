@@ -1,5 +1,5 @@
 /** serf's four queries about keyrings: sending and answering them. */
-import { isFingerprint, type KeyReport, type KeyTask } from '../../base/rules/gossip-key.ts'
+import { isFingerprint, type KeyReport, type KeyTask } from '../../domain/gossip-key.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { GossipPool } from '../ports.ts'
 import {

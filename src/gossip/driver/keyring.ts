@@ -5,18 +5,13 @@
 import { createHmac, createSecretKey, type KeyObject } from 'node:crypto'
 import { mkdir, readFile, rm } from 'node:fs/promises'
 import { dirname } from 'node:path'
-import { replaceFile, syncFolder } from '../../base/files/replace-file.ts'
-import { fileWrites } from '../../base/files/write-queue.ts'
+import { replaceFile, syncFolder } from '../../system/files/replace-file.ts'
+import { fileWrites } from '../../system/files/write-queue.ts'
 import { failure } from '../../base/failure.ts'
 import { Listeners } from '../../base/listeners.ts'
-import {
-  fingerprintPrefix,
-  isFingerprint,
-  keyFault,
-  managedKeysRefusal,
-} from '../../base/rules/gossip-key.ts'
+import { fingerprintPrefix, isFingerprint, keyFault, managedKeysRefusal } from '../../domain/gossip-key.ts'
 import type { Logger } from '../../base/logger.ts'
-import { decodeText, parseJson } from '../../base/text.ts'
+import { decodeText, parseJson } from '../../formats/text.ts'
 import type { PoolEncryption } from '../ports.ts'
 
 const textOf = (key: KeyObject): string => key.export().toString('base64')

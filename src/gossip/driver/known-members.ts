@@ -4,9 +4,9 @@
  */
 import { appendFile, mkdir, readFile, truncate } from 'node:fs/promises'
 import { dirname } from 'node:path'
-import { replaceFile } from '../../base/files/replace-file.ts'
-import { fileWrites, writeRetryMs } from '../../base/files/write-queue.ts'
-import { formatAddress } from '../../base/net/address.ts'
+import { replaceFile } from '../../system/files/replace-file.ts'
+import { fileWrites, writeRetryMs } from '../../system/files/write-queue.ts'
+import { formatAddress } from '../../base/address.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Clocks } from '../core/serf.ts'
 import type { MemberEvent } from '../ports.ts'

@@ -1,5 +1,5 @@
-import { lookup } from '../../base/dial/lookup.ts'
-import { parseAddress, type Address } from '../../base/net/address.ts'
+import { lookup } from '../../net/dial/lookup.ts'
+import { parseAddress, type Address } from '../../base/address.ts'
 
 /** Without EDNS, Consul's DNS interface and ours answer with this many randomly chosen addresses. */
 const sampleSize = 3

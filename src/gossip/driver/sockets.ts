@@ -1,6 +1,6 @@
 import { createSocket, type Socket } from 'node:dgram'
 import { createServer, type AddressInfo, type Server } from 'node:net'
-import { formatAddress, type Address } from '../../base/net/address.ts'
+import { formatAddress, type Address } from '../../base/address.ts'
 import { failure } from '../../base/failure.ts'
 
 export interface Sockets {

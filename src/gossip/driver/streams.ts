@@ -1,9 +1,9 @@
 /** Exchanges one frame in each direction over TCP, with a timeout. */
 import type { Socket } from 'node:net'
-import { connectAddress } from '../../base/dial/connect.ts'
-import type { Address } from '../../base/net/address.ts'
+import { connectAddress } from '../../net/dial/connect.ts'
+import type { Address } from '../../base/address.ts'
 import type { Clock } from '../../base/clock.ts'
-import { descriptors } from '../../base/files/descriptors.ts'
+import { descriptors } from '../../system/files/descriptors.ts'
 import { FrameReader, type Frame } from '../wire/frame.ts'
 import type { Envelope } from './envelope.ts'
 import { ExchangePacer } from './exchange-pacer.ts'

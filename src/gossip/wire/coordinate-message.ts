@@ -1,6 +1,6 @@
 /** The coordinate in an acknowledgement. */
-import type { Coordinate } from '../../base/coordinate.ts'
-import { Reader } from '../../base/msgpack/reader.ts'
+import type { Coordinate } from '../../domain/coordinate.ts'
+import { Reader } from '../../formats/msgpack/reader.ts'
 import { attempt, encodeTyped, field, float64, list, struct } from './struct.ts'
 
 /** The only version that exists. */

@@ -1,5 +1,5 @@
 /** The payloads of serf's keyring queries and their answers. */
-import { Reader } from '../../base/msgpack/reader.ts'
+import { Reader } from '../../formats/msgpack/reader.ts'
 import {
   attempt,
   boolean,

@@ -2,7 +2,7 @@
  * LZW as in GIF and Go's compress/lzw: codes are packed starting with the lowest bit, with 8-bit literals and
  * 9 to 12 bits per code. It is memberlist's only compression.
  */
-import { Malformed } from '../../base/msgpack/malformed.ts'
+import { Malformed } from '../../formats/msgpack/malformed.ts'
 
 const clearCode = 256
 const endCode = 257

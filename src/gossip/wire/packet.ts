@@ -1,8 +1,8 @@
 /** UDP packets: compounds, compression and checksums around memberlist's messages. */
 import { crc32 } from 'node:zlib'
 import { compress, decompress } from './lzw.ts'
-import { Malformed } from '../../base/msgpack/malformed.ts'
-import { Reader } from '../../base/msgpack/reader.ts'
+import { Malformed } from '../../formats/msgpack/malformed.ts'
+import { Reader } from '../../formats/msgpack/reader.ts'
 import { encodeTyped } from './struct.ts'
 import { compressed, swimStructs, swimType, type SwimKind, type SwimMessage } from './swim-messages.ts'
 

@@ -1,8 +1,8 @@
 /** serf's queries and responses, with fields in Go's declaration order. */
-import type { Address } from '../../base/net/address.ts'
-import { formatIp, parseIp } from '../../base/net/ip.ts'
-import { Malformed } from '../../base/msgpack/malformed.ts'
-import { Reader } from '../../base/msgpack/reader.ts'
+import type { Address } from '../../base/address.ts'
+import { formatIp, parseIp } from '../../base/ip.ts'
+import { Malformed } from '../../formats/msgpack/malformed.ts'
+import { Reader } from '../../formats/msgpack/reader.ts'
 import {
   attempt,
   bytes,

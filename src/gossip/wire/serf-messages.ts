@@ -1,7 +1,7 @@
 /** serf's messages, which memberlist carries as user data, and the tags of a member. */
-import { Malformed } from '../../base/msgpack/malformed.ts'
+import { Malformed } from '../../formats/msgpack/malformed.ts'
 import { query, readRelay, response, type Relay } from './query-messages.ts'
-import { Reader } from '../../base/msgpack/reader.ts'
+import { Reader } from '../../formats/msgpack/reader.ts'
 import {
   boolean,
   bytes,
@@ -20,7 +20,7 @@ import {
   type Of,
 } from './struct.ts'
 import { swimType } from './swim-messages.ts'
-import { Writer } from '../../base/msgpack/writer.ts'
+import { Writer } from '../../formats/msgpack/writer.ts'
 
 export const serfType = {
   leave: 0,

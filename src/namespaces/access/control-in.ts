@@ -1,5 +1,5 @@
 import type { AccessControl } from '../../api/rights.ts'
-import { defaultNamespace } from '../../base/rules/namespace.ts'
+import { defaultNamespace } from '../../domain/namespace.ts'
 import { authorizerIn, type Caller, type Callers } from '../../ports/access.ts'
 import { withSyncRights } from './sync-rights.ts'
 

@@ -4,7 +4,7 @@
  * sync. It must count for no others, or a token for the nodes of `default` could empty every catalog.
  */
 import { nameInPath } from '../../api/name-in-path.ts'
-import { defaultNamespace } from '../../base/rules/namespace.ts'
+import { defaultNamespace } from '../../domain/namespace.ts'
 import { authorizerIn, type Authorizer, type Caller } from '../../ports/access.ts'
 import { syncHeader } from '../../ports/agent-sync.ts'
 import type { ClassifiedRequest } from '../../ports/route.ts'

@@ -1,7 +1,7 @@
 /** Each namespace that an agent uses has a folder `namespaces/NAME`, laid out like the data directory itself. */
 import { existsSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { defaultNamespace, namespaceFault } from '../../base/rules/namespace.ts'
+import { defaultNamespace, namespaceFault } from '../../domain/namespace.ts'
 import type { AgentConfig } from '../../config/config.ts'
 
 type Place = Pick<AgentConfig, 'dataDir'>

@@ -5,10 +5,10 @@
 import { existsSync } from 'node:fs'
 import { mkdir, readFile } from 'node:fs/promises'
 import { dirname } from 'node:path'
-import type { Condition } from '../../base/condition.ts'
-import { replaceFile } from '../../base/files/replace-file.ts'
+import type { Condition } from '../../domain/condition.ts'
+import { replaceFile } from '../../system/files/replace-file.ts'
 import type { Logger } from '../../base/logger.ts'
-import { defaultNamespace } from '../../base/rules/namespace.ts'
+import { defaultNamespace } from '../../domain/namespace.ts'
 import { list, object, text } from '../../records/decode.ts'
 import type { LocalNamespaces } from './local-namespaces.ts'
 

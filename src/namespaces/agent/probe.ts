@@ -1,7 +1,7 @@
 /** Asks the servers whether a namespace exists. Agents keep no list, because their token may not read it. */
 import { codeOf } from '../../base/error-code.ts'
 import { Listeners } from '../../base/listeners.ts'
-import { namespaceHeader } from '../../base/rules/namespace.ts'
+import { namespaceHeader } from '../../domain/namespace.ts'
 import { apiRequest, boundTo, type ApiHandler, type ApiReply, type ApiRequest } from '../../ports/request.ts'
 import { existencePath } from '../api/routes.ts'
 

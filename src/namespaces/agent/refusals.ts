@@ -1,9 +1,9 @@
 /** Tells the operator whom a port refuses, or would refuse after the trial. Many clients swallow the error. */
 import { loggableUrl } from '../../api/loggable-url.ts'
-import type { Condition } from '../../base/condition.ts'
-import type { Meter } from '../../base/metrics.ts'
+import type { Condition } from '../../domain/condition.ts'
+import type { Meter } from '../../domain/metrics.ts'
 import { RecentEvents } from '../../base/recent-events.ts'
-import type { PortRule } from '../../base/rules/namespace.ts'
+import type { PortRule } from '../../domain/namespace.ts'
 import { observerHeader, type ClassifiedRequest } from '../../ports/route.ts'
 import type { Tools } from '../../ports/tools.ts'
 

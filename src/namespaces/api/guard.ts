@@ -6,7 +6,7 @@
  * record that they have read, so an import for dev overwrites prod. Only the port can notice either.
  */
 import { failure } from '../../base/failure.ts'
-import { defaultNamespace, portServes, type PortRule } from '../../base/rules/namespace.ts'
+import { defaultNamespace, portServes, type PortRule } from '../../domain/namespace.ts'
 import type { ApiReply } from '../../ports/request.ts'
 import { observerHeader, type ClassifiedRequest } from '../../ports/route.ts'
 import { namesOutsideBody } from './named.ts'

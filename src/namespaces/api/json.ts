@@ -1,8 +1,8 @@
 /** Namespaces as callers send and receive them. */
 import { badRequest, failure } from '../../base/failure.ts'
-import { metadataFault, metadataPairsMax } from '../../base/rules/metadata.ts'
-import { defaultNamespace } from '../../base/rules/namespace.ts'
-import { MiB } from '../../base/syntax/bytes.ts'
+import { metadataFault, metadataPairsMax } from '../../domain/metadata.ts'
+import { defaultNamespace } from '../../domain/namespace.ts'
+import { MiB } from '../../formats/bytes.ts'
 import type { NamespaceUsage } from '../../ports/namespaces.ts'
 import * as decode from '../../records/decode.ts'
 import type { NamespaceRecord, PutNamespaceCommand } from '../../state/namespaces/table.ts'

@@ -1,7 +1,7 @@
 /** Finds the places in which a caller has named a namespace, and removes them from the request. Pure. */
 import { failure, RegistryError } from '../../base/failure.ts'
-import { defaultNamespace } from '../../base/rules/namespace.ts'
-import { exactText } from '../../base/syntax/exact-json.ts'
+import { defaultNamespace } from '../../domain/namespace.ts'
+import { exactText } from '../../formats/exact-json.ts'
 import type { ClassifiedRequest } from '../../ports/route.ts'
 import { decodeBody, membersOf } from '../../records/decode.ts'
 

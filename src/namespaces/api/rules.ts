@@ -1,7 +1,7 @@
 /** What agents and servers both enforce for requests outside `default`. */
 import type { ServiceData } from '../../state/records.ts'
 import { badRequest, failure } from '../../base/failure.ts'
-import { namespaceFault, namespaceHeader, meshFault } from '../../base/rules/namespace.ts'
+import { namespaceFault, namespaceHeader, meshFault } from '../../domain/namespace.ts'
 import type { ApiReply } from '../../ports/request.ts'
 import type { ClassifiedRequest, RouteFacts } from '../../ports/route.ts'
 

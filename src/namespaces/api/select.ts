@@ -16,7 +16,7 @@ import {
   openPort,
   type PortRule,
   withNamespacePrefix,
-} from '../../base/rules/namespace.ts'
+} from '../../domain/namespace.ts'
 import { replyOf, type ApiReply } from '../../ports/request.ts'
 import type { ClassifiedHandler, ClassifiedRequest } from '../../ports/route.ts'
 import { bodyAtFixedPort, errorForName, errorForSharedRoute } from './guard.ts'

@@ -1,7 +1,7 @@
 /** What an operator should know after creating or changing a namespace. */
 import type { Call } from '../../api/call.ts'
-import { defaultNamespace } from '../../base/rules/namespace.ts'
-import { formatBytes } from '../../base/syntax/bytes.ts'
+import { defaultNamespace } from '../../domain/namespace.ts'
+import { formatBytes } from '../../formats/bytes.ts'
 import { accessWarnings } from '../access/warnings.ts'
 import { knowsNamespaces } from '../server/members.ts'
 import type { NamespaceRecord } from '../../state/namespaces/table.ts'

@@ -1,7 +1,7 @@
 /** A namespace as DNS sees it: its own records, and the names of the cluster's agents and servers. */
 import { failure } from '../../base/failure.ts'
-import { isOfAgent } from '../../base/rules/agent-node.ts'
-import { defaultNamespace, type PortRule } from '../../base/rules/namespace.ts'
+import { isOfAgent } from '../../domain/agent-node.ts'
+import { defaultNamespace, type PortRule } from '../../domain/namespace.ts'
 import { stopAll, type Stop } from '../../base/stop.ts'
 import { isPeer } from '../../dns/answer/peer-place.ts'
 import type { DeclaredName } from '../../dns/declared-name.ts'

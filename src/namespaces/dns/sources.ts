@@ -1,8 +1,8 @@
 /** Opens a source for DNS in each namespace that is queried, for as long as its view exists. */
-import { silentMetrics } from '../../base/metrics.ts'
+import { silentMetrics } from '../../domain/metrics.ts'
 import { codeOf } from '../../base/error-code.ts'
 import { failure } from '../../base/failure.ts'
-import { listenerPort, splitNamespacePrefix, type PortRule } from '../../base/rules/namespace.ts'
+import { listenerPort, splitNamespacePrefix, type PortRule } from '../../domain/namespace.ts'
 import type { DnsConfig } from '../../config/dns.ts'
 import type { Directory } from '../../dns/directory/directory.ts'
 import { RemoteDirectory } from '../../dns/directory/remote-directory.ts'

@@ -1,5 +1,5 @@
 /** The size limit of a namespace. It works like the quota of the whole state, with a reserve of its own. */
-import type { Condition } from '../../base/condition.ts'
+import type { Condition } from '../../domain/condition.ts'
 import { silentLogger } from '../../base/logger.ts'
 import type { Quota } from '../../server/quota/capacity.ts'
 import { StateQuota } from '../../server/quota/state-quota.ts'

@@ -2,7 +2,7 @@
 import { measureState } from '../../agent/telemetry/registry.ts'
 import { Cancellation } from '../../base/cancellation.ts'
 import { Listeners } from '../../base/listeners.ts'
-import { defaultNamespace } from '../../base/rules/namespace.ts'
+import { defaultNamespace } from '../../domain/namespace.ts'
 import type { Shutdown } from '../../base/shutdown.ts'
 import type { Stop } from '../../base/stop.ts'
 import type { AgentConfig } from '../../config/config.ts'

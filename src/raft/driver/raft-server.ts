@@ -1,4 +1,4 @@
-import type { Condition } from '../../base/condition.ts'
+import type { Condition } from '../../domain/condition.ts'
 import { failure } from '../../base/failure.ts'
 import { TransientList } from '../../base/transient-map.ts'
 import { encodeConfiguration, isOnlyVoter } from '../core/membership.ts'

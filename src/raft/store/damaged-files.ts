@@ -1,6 +1,6 @@
 import { copyFile, mkdir, rename, rm } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
-import { syncFolder } from '../../base/files/replace-file.ts'
+import { syncFolder } from '../../system/files/replace-file.ts'
 import { systemShortage } from '../store-errors.ts'
 
 /** The directory for files that a repair quarantines. It retains the files of the last repair, if the disk has room. */

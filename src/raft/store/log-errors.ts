@@ -1,5 +1,5 @@
 /** Errors that explain what to do about an unusable log. */
-import { isOverQuota } from '../../base/files/disk-space.ts'
+import { isOverQuota } from '../../system/files/disk-space.ts'
 import { failure, type RegistryError } from '../../base/failure.ts'
 import { systemShortage, withDamage, withShortage } from '../store-errors.ts'
 

@@ -2,7 +2,7 @@
 import { constants, write } from 'node:fs'
 import { mkdir, open, readFile, readdir, rm, type FileHandle } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { syncFolder } from '../../base/files/replace-file.ts'
+import { syncFolder } from '../../system/files/replace-file.ts'
 import type { RecordOffset } from './log-outline.ts'
 
 const ending = '.log'

@@ -1,6 +1,6 @@
 /** This release works beside the one before it, and beside Consul. Older agents may fail in any way, so they are named. */
 import { formatTag, releaseTag } from '../../agent/membership/tags.ts'
-import type { Condition } from '../../base/condition.ts'
+import type { Condition } from '../../domain/condition.ts'
 import type { GossipPool, PoolMember } from '../../gossip/index.ts'
 
 const oldestMinor = 11

@@ -3,7 +3,7 @@
  * and for servers the service `consul`. Pure.
  */
 import { isFailure } from '../../base/failure.ts'
-import { level11 } from '../../base/format-level.ts'
+import { level11 } from '../../domain/format-level.ts'
 import type {
   CheckRecord,
   Command,

@@ -2,7 +2,7 @@
  * Decides when network coordinates are worth a write. Users only see the distances between nodes, so these are compared, and not
  * the coordinates: all nodes together drift and rotate forever, which does not change their distances.
  */
-import { roundTripMs, type Coordinate } from '../../base/coordinate.ts'
+import { roundTripMs, type Coordinate } from '../../domain/coordinate.ts'
 
 /** The coordinate of a node in the catalog, and the one that it has now. */
 export interface CoordinateChange {

@@ -6,7 +6,7 @@
  * instance that a restore has revived, which would then stay healthy for good. So the leader, which sees
  * everything, removes what the agent *owns* and no longer lists. An agent owns what it has written or listed.
  */
-import { markKindOf } from '../../base/rules/marks.ts'
+import { markKindOf } from '../../domain/marks.ts'
 import { wiped, type Inventory, type NodeStanding } from '../../ports/agent-sync.ts'
 import { isAgentsNode, type AgentIdentity } from '../../state/catalog/agent-nodes.ts'
 import { serfHealth } from '../../state/catalog/serf-health.ts'

@@ -1,6 +1,6 @@
 /** What a server does while it leads, besides replication. */
 import type { Clock } from '../../base/clock.ts'
-import { floorLevel } from '../../base/format-level.ts'
+import { floorLevel } from '../../domain/format-level.ts'
 import type { Logger } from '../../base/logger.ts'
 import { stopAll, type Stop } from '../../base/stop.ts'
 import type { GossipPool } from '../../gossip/index.ts'

@@ -1,8 +1,8 @@
-/** Decides which [marks](../../base/rules/marks.ts) the instances of a node have. Pure. */
+/** Decides which [marks](../../domain/marks.ts) the instances of a node have. Pure. */
 import { decodeUnwritten, unwrittenTag } from '../../agent/membership/unwritten-tag.ts'
-import { level11 } from '../../base/format-level.ts'
-import { isMaintenanceId } from '../../base/rules/check-ids.ts'
-import { markId, markKindOf, type MarkKind, type OutKind } from '../../base/rules/marks.ts'
+import { level11 } from '../../domain/format-level.ts'
+import { isMaintenanceId } from '../../domain/check-ids.ts'
+import { markId, markKindOf, type MarkKind, type OutKind } from '../../domain/marks.ts'
 import type { PoolMember } from '../../gossip/index.ts'
 import { serfHealth } from '../../state/catalog/serf-health.ts'
 import type { CheckData, Command, StateReader } from '../../state/index.ts'

@@ -1,4 +1,4 @@
-import { newKeyPair } from '../../base/tls/keys.ts'
+import { newKeyPair } from '../../net/tls/keys.ts'
 
 const validYears = 10
 

@@ -2,7 +2,7 @@
 import type { Clock } from '../../base/clock.ts'
 import type { Listeners } from '../../base/listeners.ts'
 import type { Logger } from '../../base/logger.ts'
-import { defaultNamespace } from '../../base/rules/namespace.ts'
+import { defaultNamespace } from '../../domain/namespace.ts'
 import { TimeSlice } from '../../base/steps.ts'
 import { stopAll, type Stop } from '../../base/stop.ts'
 import type { GossipPool, MemberEvent, PoolMember } from '../../gossip/index.ts'

@@ -10,7 +10,7 @@
 import { processTag } from '../../agent/membership/sync-requests.ts'
 import { formatTag } from '../../agent/membership/tags.ts'
 import type { Clock } from '../../base/clock.ts'
-import { level11 } from '../../base/format-level.ts'
+import { level11 } from '../../domain/format-level.ts'
 import type { Stop } from '../../base/stop.ts'
 import type { PoolMember } from '../../gossip/index.ts'
 import { serfHealth } from '../../state/catalog/serf-health.ts'

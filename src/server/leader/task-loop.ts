@@ -5,7 +5,7 @@
 import { exponentialBackoff } from '../../base/backoff.ts'
 import { Cancellation } from '../../base/cancellation.ts'
 import type { Clock } from '../../base/clock.ts'
-import type { Condition } from '../../base/condition.ts'
+import type { Condition } from '../../domain/condition.ts'
 import type { Logger } from '../../base/logger.ts'
 import { pause } from '../../base/pause.ts'
 import { stopAll, type Stop } from '../../base/stop.ts'

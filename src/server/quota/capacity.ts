@@ -1,6 +1,6 @@
 /** How large a state each server can hold, and the quota that follows for the cluster. Pure. */
-import { MiB } from '../../base/syntax/bytes.ts'
-import { reservedBytes } from '../../base/files/disk-space.ts'
+import { MiB } from '../../formats/bytes.ts'
+import { reservedBytes } from '../../system/files/disk-space.ts'
 import { lacksSpace, type Capacity } from '../../agent/membership/tags.ts'
 import type { DiskUse } from '../../agent/telemetry/disk-watch.ts'
 import { majorityOf } from '../raft-group/server-health.ts'

@@ -1,6 +1,6 @@
 /** The quota messages that operators and clients see. */
-import type { Condition } from '../../base/condition.ts'
-import { formatBytes } from '../../base/syntax/bytes.ts'
+import type { Condition } from '../../domain/condition.ts'
+import { formatBytes } from '../../formats/bytes.ts'
 import type { Capacity } from '../../agent/membership/tags.ts'
 import type { StateUsage } from '../../state/index.ts'
 import type { Quota } from './capacity.ts'

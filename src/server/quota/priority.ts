@@ -1,7 +1,7 @@
 /** Decides which writes may use the reserve when the quota is reached. Pure. */
 import { reservedIdPrefix } from '../../access/built-in.ts'
-import { markKindOf } from '../../base/rules/marks.ts'
-import { semaphoreFlags } from '../../base/rules/semaphore.ts'
+import { markKindOf } from '../../domain/marks.ts'
+import { semaphoreFlags } from '../../domain/semaphore.ts'
 import {
   isStoring,
   type ChangeAccessCommand,

@@ -6,7 +6,7 @@ import type { Limits } from '../../config/limits.ts'
 import type { ServerDirectory } from '../../agent/membership/server-directory.ts'
 import { capacityTag, formatCapacity, type Capacity } from '../../agent/membership/tags.ts'
 import type { DiskWatch } from '../../agent/telemetry/disk-watch.ts'
-import { memoryLimitBytes } from '../../base/system/memory.ts'
+import { memoryLimitBytes } from '../../system/memory.ts'
 import {
   capacityOf,
   floorFor,

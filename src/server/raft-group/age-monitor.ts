@@ -1,5 +1,5 @@
 import type { Clock } from '../../base/clock.ts'
-import type { Condition } from '../../base/condition.ts'
+import type { Condition } from '../../domain/condition.ts'
 import { TransientList } from '../../base/transient-map.ts'
 import type { Stop } from '../../base/stop.ts'
 import { coreSettings, type RaftServer } from '../../raft/index.ts'

@@ -3,7 +3,7 @@
  * ones. `raft-members.ts` decides what to change.
  */
 import type { Clock } from '../../base/clock.ts'
-import type { Condition } from '../../base/condition.ts'
+import type { Condition } from '../../domain/condition.ts'
 import { failure, isFailure } from '../../base/failure.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { RaftServer, ServerId } from '../../raft/index.ts'

@@ -1,7 +1,7 @@
 /** Compares the wall clock of this server with those of the voters. */
 import type { ServerDirectory } from '../../agent/membership/server-directory.ts'
 import type { Clock } from '../../base/clock.ts'
-import type { Condition } from '../../base/condition.ts'
+import type { Condition } from '../../domain/condition.ts'
 import { formatDurationMs } from '../../base/duration.ts'
 import { poll } from '../../base/poll.ts'
 import type { Stop } from '../../base/stop.ts'

@@ -5,7 +5,7 @@
  */
 import type { Clock } from '../../base/clock.ts'
 import { failure } from '../../base/failure.ts'
-import { floorLevel, newestLevel } from '../../base/format-level.ts'
+import { floorLevel, newestLevel } from '../../domain/format-level.ts'
 import { debounce } from '../../base/debounce.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { RaftServer } from '../../raft/index.ts'

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import type { Server as GrpcServer } from '@grpc/grpc-js'
 import type { Stores } from '../../state/namespaces/stores.ts'
 import type { Network } from '../../agent/network.ts'
-import { hostMemoryBytes } from '../../base/system/memory.ts'
+import { hostMemoryBytes } from '../../system/memory.ts'
 import type { AgentConfig } from '../../config/config.ts'
 import type { Tools } from '../../ports/tools.ts'
 import {

@@ -1,7 +1,7 @@
 /** An operator's `leave`. The leader demotes one server at a time, so two that leave at once cannot both count on the other. */
 import { publishTag, stoppingTag } from '../../agent/membership/tags.ts'
 import { failure } from '../../base/failure.ts'
-import { handoverMsMax } from '../../base/rules/handover.ts'
+import { handoverMsMax } from '../../domain/handover.ts'
 import type { LanPool } from '../../ports/own-server.ts'
 import { refuseLoss, resign, type LossParts } from './departure.ts'
 import { announceStop, prepareStop, type StopParts } from './orderly-stop.ts'

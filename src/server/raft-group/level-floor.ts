@@ -5,7 +5,7 @@
  */
 import type { Clock } from '../../base/clock.ts'
 import { failure, isFailure } from '../../base/failure.ts'
-import { floorLevel } from '../../base/format-level.ts'
+import { floorLevel } from '../../domain/format-level.ts'
 import type { Logger } from '../../base/logger.ts'
 import { stopAll, type Stop } from '../../base/stop.ts'
 import { replyOf } from '../../ports/request.ts'

@@ -5,7 +5,7 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { failure } from '../../base/failure.ts'
-import { replaceFile } from '../../base/files/replace-file.ts'
+import { replaceFile } from '../../system/files/replace-file.ts'
 import type { Logger } from '../../base/logger.ts'
 
 interface Owner {

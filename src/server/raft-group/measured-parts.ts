@@ -1,6 +1,6 @@
 /** Wraps the components of Raft to measure them, because Raft itself has no metrics. */
 import type { Clock } from '../../base/clock.ts'
-import type { Meter, Metrics } from '../../base/metrics.ts'
+import type { Meter, Metrics } from '../../domain/metrics.ts'
 import type { PeerTransport, SnapshotStore, StateMachine } from '../../raft/index.ts'
 
 interface Tools {

@@ -2,9 +2,9 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { failure } from '../../base/failure.ts'
-import { replaceFile } from '../../base/files/replace-file.ts'
+import { replaceFile } from '../../system/files/replace-file.ts'
 import type { Logger } from '../../base/logger.ts'
-import { formatAddress } from '../../base/net/address.ts'
+import { formatAddress } from '../../base/address.ts'
 import type { AgentConfig } from '../../config/config.ts'
 import { readLogOwner } from '../../raft/index.ts'
 

@@ -1,6 +1,6 @@
 /** Measures Raft from outside, because Raft itself has no metrics. */
 import type { Clock } from '../../base/clock.ts'
-import type { Meter, Metrics } from '../../base/metrics.ts'
+import type { Meter, Metrics } from '../../domain/metrics.ts'
 import type { LogStore, RaftServer, RaftStatus } from '../../raft/index.ts'
 import type { GroupHealth, GroupOperator } from '../../ports/operator.ts'
 import type { Timeline } from './timeline.ts'

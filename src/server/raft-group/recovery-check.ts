@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import type { Clock } from '../../base/clock.ts'
 import { failure } from '../../base/failure.ts'
 import type { Logger } from '../../base/logger.ts'
-import { formatAddress } from '../../base/net/address.ts'
+import { formatAddress } from '../../base/address.ts'
 import { withTimeout } from '../../base/timeout.ts'
 import type { AgentConfig } from '../../config/config.ts'
 import {

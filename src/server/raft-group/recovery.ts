@@ -5,10 +5,10 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { chmod, chown, readFile, readdir, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
-import { parseAddress } from '../../base/net/address.ts'
+import { parseAddress } from '../../base/address.ts'
 import { failure } from '../../base/failure.ts'
 import { silentLogger, type Logger } from '../../base/logger.ts'
-import { decodeText, parseJson } from '../../base/text.ts'
+import { decodeText, parseJson } from '../../formats/text.ts'
 import {
   FileSnapshotStore,
   DiskLog,
@@ -17,7 +17,7 @@ import {
   type RaftServer,
   type Server,
 } from '../../raft/index.ts'
-import { replaceFile } from '../../base/files/replace-file.ts'
+import { replaceFile } from '../../system/files/replace-file.ts'
 
 export const peersFileIn = (dataDir: string): string => join(dataDir, 'raft', 'peers.json')
 

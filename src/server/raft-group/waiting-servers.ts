@@ -1,5 +1,5 @@
 /** Notices servers that run, but do not get their vote. */
-import type { Condition } from '../../base/condition.ts'
+import type { Condition } from '../../domain/condition.ts'
 import type { ServerId } from '../../raft/index.ts'
 import type { ServerMember } from '../../agent/membership/tags.ts'
 

@@ -12,7 +12,7 @@
  */
 import { receiptKeyOf } from '../../agent/link/index.ts'
 import { failure, isFailure } from '../../base/failure.ts'
-import { floorLevel } from '../../base/format-level.ts'
+import { floorLevel } from '../../domain/format-level.ts'
 import { TransientMap } from '../../base/transient-map.ts'
 import { isInDoubt, replyOf, type ApiReply } from '../../ports/request.ts'
 import { retryPolicyOf, type ClassifiedHandler, type ClassifiedRequest } from '../../ports/route.ts'

@@ -6,7 +6,7 @@
  * results are true or false, and take one byte. Others have *details*, with a budget of their own.
  */
 import type { Receipt } from '../../ports/stamp.ts'
-import { stampKeyBytes } from '../../base/rules/stamp-key.ts'
+import { stampKeyBytes } from '../../domain/stamp-key.ts'
 import { keyBytes, recordBytes, type CommandResult, type EntryStamp } from '../../state/index.ts'
 
 /** The entry exists, but what its reply needs was too large or has been evicted. */

@@ -4,7 +4,7 @@
  * The name alone proves nothing. Prod may have an external node `mysql`, while dev runs a host `mysql`. If
  * that host took prod's node for its own, it would give it dev's address, and remove its services as leftovers.
  */
-import { isOfAgent } from '../../base/rules/agent-node.ts'
+import { isOfAgent } from '../../domain/agent-node.ts'
 import type { CatalogLookup } from '../reader.ts'
 import type { NodeData } from '../records.ts'
 import { serfHealth } from './serf-health.ts'

@@ -1,5 +1,5 @@
 import { compareKeys } from '../../base/order.ts'
-import { reservedFor } from '../../base/rules/check-ids.ts'
+import { reservedFor } from '../../domain/check-ids.ts'
 import type { Changes, InstanceMark } from '../changes.ts'
 import type {
   CommandResult,

@@ -1,4 +1,4 @@
-import type { Ending } from '../../base/rules/ending.ts'
+import type { Ending } from '../../domain/ending.ts'
 import type { DeregisterCommand } from '../commands/command.ts'
 import type { CheckRecord, NodeRecord, ServiceRecord } from '../records.ts'
 import { foldCase } from '../topics.ts'

@@ -1,4 +1,4 @@
-import type { Coordinate } from '../../base/coordinate.ts'
+import type { Coordinate } from '../../domain/coordinate.ts'
 import { OrderedMap } from '../tables/ordered-map.ts'
 import type { NodeWithChecks, NodeWithServices, Topic } from '../reader.ts'
 import type { CheckRecord, NodeRecord, ServiceInstance, ServiceRecord } from '../records.ts'

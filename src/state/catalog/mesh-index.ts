@@ -1,5 +1,5 @@
 /** Finds the instances through which the mesh reaches a service: its proxies, and its native instances. */
-import { maintenanceCheckId } from '../../base/rules/check-ids.ts'
+import { maintenanceCheckId } from '../../domain/check-ids.ts'
 import type { ServiceNames } from '../reader.ts'
 import type { CheckRecord, CheckStatus, ServiceData, ServiceInstance, ServiceRecord } from '../records.ts'
 import { OrderedMap } from '../tables/ordered-map.ts'

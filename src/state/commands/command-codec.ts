@@ -1,5 +1,5 @@
 import { Packr, RESERVE_START_SPACE } from 'msgpackr'
-import { stampKeyBytes } from '../../base/rules/stamp-key.ts'
+import { stampKeyBytes } from '../../domain/stamp-key.ts'
 import type { Author } from '../author.ts'
 import { Schema } from '../schema/schema.ts'
 import type { Command, RegisterCommand } from './command.ts'

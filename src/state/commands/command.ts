@@ -2,7 +2,7 @@
  * All commands that can be written to the log. A command contains every input: `apply`
  * reads no clock, settings or random numbers.
  */
-import type { Ending } from '../../base/rules/ending.ts'
+import type { Ending } from '../../domain/ending.ts'
 import type { AccessCommand } from '../access.ts'
 import type { Operation, TransactionOutcome } from './operations.ts'
 import type { ChangeTableCommand } from '../schema/change-table.ts'

@@ -1,4 +1,4 @@
-import { level11 } from '../../base/format-level.ts'
+import { level11 } from '../../domain/format-level.ts'
 import { hasLevel4Fields } from '../../records/service.ts'
 import type { CommandDeclaration } from '../schema/table.ts'
 import type { Command, CoreCommand } from './command.ts'

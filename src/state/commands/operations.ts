@@ -1,5 +1,5 @@
 /** The operations of a transaction, and their results. */
-import type { Ending } from '../../base/rules/ending.ts'
+import type { Ending } from '../../domain/ending.ts'
 import type {
   CheckData,
   CheckRecord,

@@ -1,5 +1,5 @@
 /** The store of a namespace other than `default`. This class has all that it reads of the root, the store of `default`. */
-import type { Coordinate } from '../../base/coordinate.ts'
+import type { Coordinate } from '../../domain/coordinate.ts'
 import { stopAll, type Stop } from '../../base/stop.ts'
 import { StateStore, type AccessReader, type Author, type SetMetadataCommand, type Topic } from '../index.ts'
 import { namespacesTopic } from '../topics.ts'

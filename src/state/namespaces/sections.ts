@@ -3,7 +3,7 @@
  * name, and then a complete snapshot of its store.
  */
 import { failure } from '../../base/failure.ts'
-import { namespaceFault } from '../../base/rules/namespace.ts'
+import { namespaceFault } from '../../domain/namespace.ts'
 import { readSnapshot, type ListedRecord, type Table } from '../index.ts'
 import type { OnRecord } from '../snapshot/snapshot-adoption.ts'
 import { sectionKind } from '../snapshot/snapshot-format.ts'

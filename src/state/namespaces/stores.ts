@@ -2,7 +2,7 @@
  * The stores of all namespaces, behind one log. Only a creation, a deletion, a new format level, a restore and
  * the drain of a host concern more than one. Pure.
  */
-import { shareAmong } from '../../base/rules/namespace.ts'
+import { shareAmong } from '../../domain/namespace.ts'
 import { counted } from '../../base/counted.ts'
 import { Listeners } from '../../base/listeners.ts'
 import type { Author, Command, CommandResult, Schema, StateStore, StateUsage, Table } from '../index.ts'

@@ -1,5 +1,5 @@
 /** The list of namespaces, which the store of `default` holds. Pure. */
-import { defaultNamespace, namespacesMax } from '../../base/rules/namespace.ts'
+import { defaultNamespace, namespacesMax } from '../../domain/namespace.ts'
 import { field, internal, optional, record, stamps } from '../../records/record.ts'
 import { count, flag, labels, text, type TypeOf } from '../../records/types.ts'
 import type { StateReader } from '../index.ts'

@@ -1,4 +1,4 @@
-import { firstLevel, newestLevel } from '../../base/format-level.ts'
+import { firstLevel, newestLevel } from '../../domain/format-level.ts'
 import { coreConsulTypes } from '../../records/consul-types.ts'
 import type { Command, RegisterCommand, TableCommand } from '../commands/command.ts'
 import { coreCommands, isCoreType, otherNumbers } from '../commands/core-commands.ts'

@@ -1,6 +1,6 @@
 /** A feature declares each of its tables once. The state, snapshots, archives and `migrate` iterate over the declarations. */
-import type { MeterName } from '../../base/metrics.ts'
-import type { Fields, Value } from '../../base/msgpack/value.ts'
+import type { MeterName } from '../../domain/metrics.ts'
+import type { Fields, Value } from '../../formats/msgpack/value.ts'
 import type { RecordType } from '../../records/record.ts'
 import type { Author } from '../author.ts'
 import type { Catalog } from '../catalog/catalog.ts'

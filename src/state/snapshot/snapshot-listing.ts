@@ -1,4 +1,4 @@
-import type { Coordinate } from '../../base/coordinate.ts'
+import type { Coordinate } from '../../domain/coordinate.ts'
 import type {
   AutopilotRecord,
   CheckRecord,

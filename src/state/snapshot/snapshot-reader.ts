@@ -1,4 +1,4 @@
-import { firstLevel, newestLevel } from '../../base/format-level.ts'
+import { firstLevel, newestLevel } from '../../domain/format-level.ts'
 import { ruleLevels } from '../rule-levels.ts'
 import { failure, isFailure, type RegistryError } from '../../base/failure.ts'
 import { BlockReader } from './blocks.ts'

@@ -1,4 +1,4 @@
-import type { Coordinate } from '../../base/coordinate.ts'
+import type { Coordinate } from '../../domain/coordinate.ts'
 import { invariant } from '../../base/invariant.ts'
 import type { Host } from '../catalog/host.ts'
 import type {

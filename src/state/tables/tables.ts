@@ -1,4 +1,4 @@
-import { firstLevel, newestLevel } from '../../base/format-level.ts'
+import { firstLevel, newestLevel } from '../../domain/format-level.ts'
 import { ruleLevels } from '../rule-levels.ts'
 import type { Author } from '../author.ts'
 import { Catalog } from '../catalog/catalog.ts'

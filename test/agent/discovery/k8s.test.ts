@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { OpensslAuthority } from '../../support/openssl.ts'
-import { aServer } from '../../base/http/servers.ts'
+import { aServer } from '../../net/http/servers.ts'
 import { MockCloud } from './mock-cloud.ts'
 
 const host = '127.0.104.4'

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
 import { Conditions } from '../../../src/agent/telemetry/conditions.ts'
-import type { Condition } from '../../../src/base/condition.ts'
+import type { Condition } from '../../../src/domain/condition.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
-import { silentMetrics } from '../../../src/base/metrics.ts'
+import { silentMetrics } from '../../../src/domain/metrics.ts'
 import { ask, registryWorld } from '../../support/api-world.ts'
 import { ManualClock } from '../../support/manual-clock.ts'
 

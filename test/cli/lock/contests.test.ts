@@ -1,7 +1,7 @@
 /** The races and failures of locks, which the command's tests cannot time. */
 import { expect, test } from 'vitest'
 import { jsonReply, textReply } from '../../../src/api/replies.ts'
-import { semaphoreFlags } from '../../../src/base/rules/semaphore.ts'
+import { semaphoreFlags } from '../../../src/domain/semaphore.ts'
 import { AgentApi } from '../../../src/cli/agent-api.ts'
 import { untilLost } from '../../../src/cli/lock/guard.ts'
 import { HeldSession } from '../../../src/cli/lock/held-session.ts'

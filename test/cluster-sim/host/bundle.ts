@@ -15,16 +15,16 @@ const exported = {
   CliError: 'src/cli/cli-error.ts',
   startAgent: 'src/boot/start.ts',
   signalsOf: 'src/cli/signals.ts',
-  system: 'src/base/system/system.ts',
+  system: 'src/system/system.ts',
 }
 
 /** `modules/require.ts` supplies these. */
 const substitutes: Readonly<Record<string, string>> = {
-  'src/base/system/process-local.ts': 'simulated:process-local',
-  'src/base/dial/resolver-process.ts': 'simulated:resolver-process',
+  'src/base/process-local.ts': 'simulated:process-local',
+  'src/net/dial/resolver-process.ts': 'simulated:resolver-process',
   'src/base/invariant.ts': 'simulated:invariant',
-  'src/base/node-internals/check.ts': 'simulated:node-internals',
-  'src/base/tls/self-check.ts': 'simulated:self-check',
+  'src/system/node-internals/check.ts': 'simulated:node-internals',
+  'src/net/tls/self-check.ts': 'simulated:self-check',
   'src/features/peering/transport/grpc.ts': 'simulated:peering-transport',
 }
 

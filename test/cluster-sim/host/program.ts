@@ -1,7 +1,7 @@
 /** Evaluates the bundle of an agent, with the `require` and `process` of the simulator. */
 import { readFileSync } from 'node:fs'
 import { compileFunction } from 'node:vm'
-import type { system } from '../../../src/base/system/system.ts'
+import type { system } from '../../../src/system/system.ts'
 import type { startAgent } from '../../../src/boot/start.ts'
 import type { agent } from '../../../src/cli/commands/agent.ts'
 import type { CliError } from '../../../src/cli/cli-error.ts'

@@ -1,6 +1,6 @@
 /** Clusters that are secured by hand, by docs/deploying.md. */
 import { expect } from 'vitest'
-import { newKeyPair } from '../../../src/base/tls/keys.ts'
+import { newKeyPair } from '../../../src/net/tls/keys.ts'
 import { createCertificate } from '../../../src/rpc/certificate.ts'
 import type { Agent, Procedure } from './site.ts'
 

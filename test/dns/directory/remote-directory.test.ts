@@ -2,7 +2,7 @@
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { type ApiHandler, type ApiReply, replyOf } from '../../../src/ports/request.ts'
 import { failure } from '../../../src/base/failure.ts'
-import { silentMetrics } from '../../../src/base/metrics.ts'
+import { silentMetrics } from '../../../src/domain/metrics.ts'
 import { RemoteDirectory } from '../../../src/dns/directory/remote-directory.ts'
 import { registryWorld } from '../../support/api-world.ts'
 import { decodeReply, encodeQuestion, type Question, type Reply } from '../../support/dns-client.ts'

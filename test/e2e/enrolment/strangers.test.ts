@@ -8,7 +8,7 @@ import { gunzipSync } from 'node:zlib'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { AgentLink } from '../../../src/agent/link/index.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
-import { newKeyPair } from '../../../src/base/tls/keys.ts'
+import { newKeyPair } from '../../../src/net/tls/keys.ts'
 import { newClusterKey } from '../../../src/features/enrolment/cluster-key.ts'
 import { ask, type Answer } from '../../../src/features/enrolment/exchange.ts'
 import {

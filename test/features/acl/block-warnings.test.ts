@@ -1,6 +1,6 @@
 /** What saving and explaining say about namespace blocks that do not do what they seem to. */
 import { expect, test } from 'vitest'
-import { warningsHeader, warningsIn } from '../../../src/base/warnings-header.ts'
+import { warningsHeader, warningsIn } from '../../../src/domain/warnings-header.ts'
 import { aclWorld, type AclWorld } from '../../support/acl-world.ts'
 
 const keys = (level: string, prefix = ''): string => `key_prefix "${prefix}" { policy = "${level}" }\n`

@@ -2,7 +2,7 @@
 import { expect, onTestFinished } from 'vitest'
 import type { NodeContents } from '../../../src/agent/local/sync/core/compare.ts'
 import { Listeners } from '../../../src/base/listeners.ts'
-import { maintenanceCheckId } from '../../../src/base/rules/check-ids.ts'
+import { maintenanceCheckId } from '../../../src/domain/check-ids.ts'
 import type { LocalNode } from '../../../src/features/cache/client/own/own-node.ts'
 import { healthCheck } from '../../../src/state/catalog/serf-health.ts'
 import type { CheckData, CheckStatus, ServiceData } from '../../../src/state/records.ts'

@@ -1,7 +1,7 @@
 /** How a server opens the feature for each of its namespaces. */
 import { Readable } from 'node:stream'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { silentMetrics } from '../../../src/base/metrics.ts'
+import { silentMetrics } from '../../../src/domain/metrics.ts'
 import { cache } from '../../../src/features/cache/feature.ts'
 import { streamRequest } from '../../../src/features/cache/protocol.ts'
 import { Pacer } from '../../../src/features/cache/server/pacer.ts'

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { eventually } from '../../support/eventually.ts'
-import { shutdownReason } from '../../../src/base/rules/maintenance.ts'
+import { shutdownReason } from '../../../src/domain/maintenance.ts'
 import { hostHeader } from '../../../src/features/cluster-services/leader-handlers.ts'
 import { ownerPrefix } from '../../../src/features/cluster-services/routes.ts'
 import type { StampGuard } from '../../../src/ports/stamp.ts'

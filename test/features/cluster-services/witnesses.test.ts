@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto'
 import { expect, onTestFinished, test } from 'vitest'
 import { silentLogger as log } from '../../../src/base/logger.ts'
-import { silentMetrics as metrics } from '../../../src/base/metrics.ts'
+import { silentMetrics as metrics } from '../../../src/domain/metrics.ts'
 import { Coordinator } from '../../../src/features/cluster-services/checks/coordinator.ts'
 import { JobBoard } from '../../../src/features/cluster-services/checks/job-board.ts'
 import { shareAmong } from '../../../src/features/cluster-services/checks/sharing.ts'

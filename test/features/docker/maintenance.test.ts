@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { shutdownReason } from '../../../src/base/rules/maintenance.ts'
+import { shutdownReason } from '../../../src/domain/maintenance.ts'
 import { aHost, anAgent } from './world.ts'
 
 const labels = { SERVICE_NAME: 'web', SERVICE_ID: 'a' }

@@ -1,7 +1,7 @@
 /** The leader of a secured cluster, without a network. */
 import { randomUUID } from 'node:crypto'
 import { Cancellation } from '../../../src/base/cancellation.ts'
-import { level11 } from '../../../src/base/format-level.ts'
+import { level11 } from '../../../src/domain/format-level.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { newClusterKey } from '../../../src/features/enrolment/cluster-key.ts'
 import type { Answer, Application } from '../../../src/features/enrolment/exchange.ts'

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { floorLevel, level11 } from '../../../src/base/format-level.ts'
+import { floorLevel, level11 } from '../../../src/domain/format-level.ts'
 import type { Command } from '../../../src/state/index.ts'
 import { check, crash, HistoryWorld, instance } from './world.ts'
 

@@ -1,6 +1,6 @@
 /** The changes of intentions, entries and overrides, with their authors. */
 import { expect, onTestFinished, test } from 'vitest'
-import { floorLevel } from '../../../src/base/format-level.ts'
+import { floorLevel } from '../../../src/domain/format-level.ts'
 import { startListener } from '../../../src/api/http/listener.ts'
 import { trafficChanges } from '../../../src/features/history/tables.ts'
 import { ChangeLog, changesMax, ofSubjectMax } from '../../../src/features/history/traffic/change-log.ts'

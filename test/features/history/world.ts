@@ -1,5 +1,5 @@
 /** A state that keeps a history, with a clock that the test sets. */
-import type { Ending } from '../../../src/base/rules/ending.ts'
+import type { Ending } from '../../../src/domain/ending.ts'
 import type { Entry } from '../../../src/features/history/records.ts'
 import { historyEntries, historyTimelines } from '../../../src/features/history/tables.ts'
 import type { Timelines } from '../../../src/features/history/timelines.ts'

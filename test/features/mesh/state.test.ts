@@ -1,6 +1,6 @@
 /** What all parts of the mesh must keep true in the replicated state. */
 import { expect, test } from 'vitest'
-import { floorLevel } from '../../../src/base/format-level.ts'
+import { floorLevel } from '../../../src/domain/format-level.ts'
 import { connectInstances, gatewayLinks } from '../../../src/features/mesh/catalog/queries.ts'
 import { compileChain } from '../../../src/features/mesh/chain/compile.ts'
 import { entriesMax } from '../../../src/features/mesh/writes/apply.ts'

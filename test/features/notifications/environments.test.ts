@@ -1,7 +1,7 @@
 /** The alerts of conditions and hosts say which namespaces they concern. */
 import { expect, test } from 'vitest'
 import { mergeConditions } from '../../../src/agent/telemetry/merge-conditions.ts'
-import type { Condition } from '../../../src/base/condition.ts'
+import type { Condition } from '../../../src/domain/condition.ts'
 import { viewOf } from '../../../src/features/notifications/view.ts'
 import { decodeReport, reportRequest } from '../../../src/ports/condition-report.ts'
 import type { CheckStatus } from '../../../src/state/index.ts'

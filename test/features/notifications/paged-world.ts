@@ -1,4 +1,4 @@
-import { newestLevel } from '../../../src/base/format-level.ts'
+import { newestLevel } from '../../../src/domain/format-level.ts'
 import { bodyOf } from '../../../src/features/notifications/deliver.ts'
 import type { Outgoing } from '../../../src/features/notifications/records.ts'
 import type { HealthWatch } from '../../../src/features/notifications/settings.ts'

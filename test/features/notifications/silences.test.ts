@@ -1,7 +1,7 @@
 /** The endpoints of silences, and their end. */
 import { setImmediate } from 'node:timers/promises'
 import { expect, onTestFinished, test } from 'vitest'
-import { warningsHeader, warningsIn } from '../../../src/base/warnings-header.ts'
+import { warningsHeader, warningsIn } from '../../../src/domain/warnings-header.ts'
 import { silenceTable } from '../../../src/features/notifications/silences/table.ts'
 import { expireRows } from '../../../src/server/leader/row-expiry.ts'
 import { aclWorld, type AclWorld } from '../../support/acl-world.ts'

@@ -1,9 +1,9 @@
 /** A leader with a real state, a receiver in memory, and a clock that the test advances. */
 import { setImmediate } from 'node:timers/promises'
 import { onTestFinished } from 'vitest'
-import { floorLevel, newestLevel } from '../../../src/base/format-level.ts'
+import { floorLevel, newestLevel } from '../../../src/domain/format-level.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
-import { silentMetrics } from '../../../src/base/metrics.ts'
+import { silentMetrics } from '../../../src/domain/metrics.ts'
 import { historyTimelines } from '../../../src/features/history/tables.ts'
 import { Notifier } from '../../../src/features/notifications/notifier.ts'
 import type { Outgoing } from '../../../src/features/notifications/records.ts'

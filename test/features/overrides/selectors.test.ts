@@ -2,7 +2,7 @@
 import { Readable } from 'node:stream'
 import { expect, test } from 'vitest'
 import type { HealthEntry, Override } from '../../../sdk/src/records/catalog.ts'
-import { level11 } from '../../../src/base/format-level.ts'
+import { level11 } from '../../../src/domain/format-level.ts'
 import { ask, registryWorld, type RegistryWorld } from '../../support/api-world.ts'
 
 type Step = (world: RegistryWorld) => Promise<unknown>

@@ -1,7 +1,7 @@
 /** How `establish` spends a token. */
 import { expect, test } from 'vitest'
 import type { Cancellation } from '../../../src/base/cancellation.ts'
-import type { Lookup } from '../../../src/base/dial/lookup.ts'
+import type { Lookup } from '../../../src/net/dial/lookup.ts'
 import { pause } from '../../../src/base/pause.ts'
 import type { Token } from '../../../src/features/peering/core/token.ts'
 import type { Connect } from '../../../src/features/peering/link/connect.ts'

@@ -1,4 +1,4 @@
-import { newKeyPair } from '../../../src/base/tls/keys.ts'
+import { newKeyPair } from '../../../src/net/tls/keys.ts'
 import type { Identity } from '../../../src/features/peering/state/peerings.ts'
 import { createCertificate } from '../../../src/rpc/certificate.ts'
 

@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto'
 import { duplexPair } from 'node:stream'
 import { silentLogger, type Fields, type Logger } from '../../../src/base/logger.ts'
-import { silentMetrics, type LabelledValue } from '../../../src/base/metrics.ts'
+import { silentMetrics, type LabelledValue } from '../../../src/domain/metrics.ts'
 import { seededRandom } from '../../../src/base/random.ts'
 import { stopAll } from '../../../src/base/stop.ts'
 import { loadConfig } from '../../../src/config/load.ts'

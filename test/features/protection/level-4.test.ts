@@ -1,7 +1,7 @@
 /** The rules of release 0.4.0, and the step from them to those of today. */
 import { createHash } from 'node:crypto'
 import { expect, test } from 'vitest'
-import { floorLevel } from '../../../src/base/format-level.ts'
+import { floorLevel } from '../../../src/domain/format-level.ts'
 import { seededRandom } from '../../../src/base/random.ts'
 import { protections } from '../../../src/features/protection/records.ts'
 import type { Command } from '../../../src/state/index.ts'

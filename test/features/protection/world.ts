@@ -1,5 +1,5 @@
 import { silentLogger, type Fields } from '../../../src/base/logger.ts'
-import { silentMetrics } from '../../../src/base/metrics.ts'
+import { silentMetrics } from '../../../src/domain/metrics.ts'
 import { ProtectionLeader } from '../../../src/features/protection/leader.ts'
 import type { CheckStatus, Labels, ServiceData } from '../../../src/state/index.ts'
 import { aCheck, aNode, aService } from '../../state/builders.ts'

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { refuseTwins, shortJoinRules } from '../../../src/agent/membership/tags.ts'
 import { silentLogger, type Logger } from '../../../src/base/logger.ts'
-import type { Address } from '../../../src/base/net/address.ts'
+import type { Address } from '../../../src/base/address.ts'
 import { seededRandom } from '../../../src/base/random.ts'
 import { PoolCore } from '../../../src/gossip/core/pool-core.ts'
 import { largePoolMin } from '../../../src/gossip/core/short-joins.ts'

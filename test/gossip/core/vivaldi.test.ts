@@ -1,6 +1,6 @@
 /** The numbers come from serf's own tests. */
 import { describe, expect, test } from 'vitest'
-import { rawDistance, roundTripMs, type Coordinate } from '../../../src/base/coordinate.ts'
+import { rawDistance, roundTripMs, type Coordinate } from '../../../src/domain/coordinate.ts'
 import { seededRandom } from '../../../src/base/random.ts'
 import { Coordinates } from '../../../src/gossip/core/coordinates.ts'
 import { origin, push } from '../../../src/gossip/core/vivaldi.ts'

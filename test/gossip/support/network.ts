@@ -1,5 +1,5 @@
 /** A pool in memory: real cores with a simulated network and clock. A seed always gives the same run. */
-import type { Address } from '../../../src/base/net/address.ts'
+import type { Address } from '../../../src/base/address.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { seededRandom, type Random } from '../../../src/base/random.ts'
 import type { Effects } from '../../../src/gossip/core/context.ts'

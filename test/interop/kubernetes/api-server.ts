@@ -1,8 +1,8 @@
 /** A real API server of Kubernetes without a node, on one loopback address. */
 import { generateKeyPairSync, randomUUID } from 'node:crypto'
 import { join } from 'node:path'
-import { HttpClient } from '../../../src/base/http/client.ts'
-import { trusting } from '../../../src/base/net/trust.ts'
+import { HttpClient } from '../../../src/net/http/client.ts'
+import { trusting } from '../../../src/net/trust.ts'
 import { OpensslAuthority } from '../../support/openssl.ts'
 import { Folder, Program } from '../program.ts'
 

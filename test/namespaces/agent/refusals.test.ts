@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { silentLogger } from '../../../src/base/logger.ts'
-import { fixedPort } from '../../../src/base/rules/namespace.ts'
+import { fixedPort } from '../../../src/domain/namespace.ts'
 import { Refusals } from '../../../src/namespaces/agent/refusals.ts'
 import { observerHeader } from '../../../src/ports/route.ts'
 import { ManualClock } from '../../support/manual-clock.ts'

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { fixedPort, listenerPort, type PortRule } from '../../../src/base/rules/namespace.ts'
+import { fixedPort, listenerPort, type PortRule } from '../../../src/domain/namespace.ts'
 import { namespacedDns } from './world.ts'
 
 const naming: PortRule = { kind: 'naming', namespace: 'default', isTrial: false }

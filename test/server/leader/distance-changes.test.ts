@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { haveDistancesChanged } from '../../../src/server/leader/distance-changes.ts'
-import type { Coordinate } from '../../../src/base/coordinate.ts'
+import type { Coordinate } from '../../../src/domain/coordinate.ts'
 import { seededRandom } from '../../../src/base/random.ts'
 import { Coordinates } from '../../../src/gossip/core/coordinates.ts'
 

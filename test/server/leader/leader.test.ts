@@ -1,6 +1,6 @@
 /** What the leader makes of the members of the gossip pool. */
 import { afterEach, expect, test } from 'vitest'
-import { floorLevel } from '../../../src/base/format-level.ts'
+import { floorLevel } from '../../../src/domain/format-level.ts'
 import { coreLeaderTasks, whileLeader } from '../../../src/server/leader/leader.ts'
 import type { Autopilot } from '../../../src/server/raft-group/autopilot.ts'
 import type { ServerRegistry } from '../../../src/server/registry.ts'

@@ -1,8 +1,8 @@
 /** How the leader keeps traffic from the instances of an agent that cannot write. */
 import { expect, test } from 'vitest'
 import { encodeUnwritten, unwrittenTag } from '../../../src/agent/membership/unwritten-tag.ts'
-import { level11 } from '../../../src/base/format-level.ts'
-import type { OutKind } from '../../../src/base/rules/marks.ts'
+import { level11 } from '../../../src/domain/format-level.ts'
+import type { OutKind } from '../../../src/domain/marks.ts'
 import { aCheck } from '../../state/builders.ts'
 import { currentTags, node, SyncWorld } from './sync-world.ts'
 

@@ -1,4 +1,4 @@
-import { floorLevel } from '../../../src/base/format-level.ts'
+import { floorLevel } from '../../../src/domain/format-level.ts'
 import { expect } from 'vitest'
 import { SyncRequestPacer } from '../../../src/agent/membership/sync-request-pacer.ts'
 import { processTag, processTagOf } from '../../../src/agent/membership/sync-requests.ts'

@@ -13,7 +13,7 @@ import {
   type Voter,
 } from '../../../src/server/quota/capacity.ts'
 import { describeRemedy } from '../../../src/server/quota/messages.ts'
-import { formatBytes, MiB } from '../../../src/base/syntax/bytes.ts'
+import { formatBytes, MiB } from '../../../src/formats/bytes.ts'
 import { serverMember } from '../fake-pool.ts'
 
 const GiB = 1_024 * MiB

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { floorLevel } from '../../../src/base/format-level.ts'
+import { floorLevel } from '../../../src/domain/format-level.ts'
 import { FormatLevels } from '../../../src/server/raft-group/format-levels.ts'
 import { ServerDirectory } from '../../../src/agent/membership/server-directory.ts'
 import { silentLogger, type Logger } from '../../../src/base/logger.ts'

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { ServerDirectory } from '../../../src/agent/membership/server-directory.ts'
-import { floorLevel } from '../../../src/base/format-level.ts'
+import { floorLevel } from '../../../src/domain/format-level.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import type { GossipPool, PoolMember } from '../../../src/gossip/index.ts'
 import type { RaftStatus } from '../../../src/raft/index.ts'

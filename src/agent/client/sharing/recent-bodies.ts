@@ -2,7 +2,7 @@
 import { buffer } from 'node:stream/consumers'
 import { BoundedMap } from '../../../base/bounded-map.ts'
 import type { Cancellation } from '../../../base/cancellation.ts'
-import type { Meter, Metrics } from '../../../base/metrics.ts'
+import type { Meter, Metrics } from '../../../domain/metrics.ts'
 import { ownBytes } from '../../../base/own-bytes.ts'
 import type { ApiReply } from '../../../ports/request.ts'
 import type { ClassifiedHandler } from '../../../ports/route.ts'

@@ -1,4 +1,4 @@
-import type { Ending } from '../../../base/rules/ending.ts'
+import type { Ending } from '../../../domain/ending.ts'
 
 export const givenUp: Ending = {
   cause: 'failing',

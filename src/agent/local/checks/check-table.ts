@@ -1,6 +1,6 @@
 /** The checks of this agent: their definitions, timers and results, and what is published of them. */
 import { Listeners } from '../../../base/listeners.ts'
-import { retentionMsMax } from '../../../base/rules/protection-options.ts'
+import { retentionMsMax } from '../../../domain/protection-options.ts'
 import { withTimeout } from '../../../base/timeout.ts'
 import type { ChecksConfig } from '../../../config/checks.ts'
 import type { NodeStanding } from '../../../ports/agent-sync.ts'

@@ -1,6 +1,6 @@
 /** Converts check definitions to the checks that this agent stores: fills in IDs and names, and applies lower bounds. Pure. */
 import { formatDurationMs } from '../../../base/duration.ts'
-import { defaultCheckId, maintenanceCheckId, maintenanceCheckName } from '../../../base/rules/check-ids.ts'
+import { defaultCheckId, maintenanceCheckId, maintenanceCheckName } from '../../../domain/check-ids.ts'
 import type { CheckData, ServiceData } from '../../../state/records.ts'
 import type { CheckAction, CheckDefinition, CheckRules } from '../../../ports/local-services.ts'
 

@@ -7,7 +7,7 @@ import { readConsulCheck, readConsulService, readConsulState } from './consul-re
 import { membersOf, text } from '../../../records/decode.ts'
 import { keyOf, noteToken, type SavedToken } from '../registration-tokens.ts'
 import type { Registered } from './registration-files.ts'
-import { replaceFile } from '../../../base/files/replace-file.ts'
+import { replaceFile } from '../../../system/files/replace-file.ts'
 
 /** The MD5 or SHA-256 hash of an ID. Our own files end in `.json`. */
 const fileName = /^(?:[0-9a-f]{32}|[0-9a-f]{64})$/

@@ -4,7 +4,7 @@ import type { LocalService } from '../sidecars.ts'
 import { readService } from '../../../consul-json/service.ts'
 import { readStatus } from '../../../consul-json/check.ts'
 import { membersOf, text } from '../../../records/decode.ts'
-import { maintenanceCheckId } from '../../../base/rules/check-ids.ts'
+import { maintenanceCheckId } from '../../../domain/check-ids.ts'
 import { type HeldCheck, holdCheck, holdMaintenance } from '../checks/held-check.ts'
 import type { CheckState } from './state-journal.ts'
 

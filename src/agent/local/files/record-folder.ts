@@ -2,9 +2,9 @@ import { hash } from 'node:crypto'
 import { mkdir, readFile, readdir, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Logger } from '../../../base/logger.ts'
-import { replaceFile, syncFolder } from '../../../base/files/replace-file.ts'
-import { fileWrites } from '../../../base/files/write-queue.ts'
-import { system } from '../../../base/system/system.ts'
+import { replaceFile, syncFolder } from '../../../system/files/replace-file.ts'
+import { fileWrites } from '../../../system/files/write-queue.ts'
+import { system } from '../../../system/system.ts'
 
 const unknown =
   'this version does not support this kind of registration and ignores it; upgrade this agent, or register it again'

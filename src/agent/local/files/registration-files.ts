@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { fileWrites } from '../../../base/files/write-queue.ts'
+import { fileWrites } from '../../../system/files/write-queue.ts'
 import type { Logger } from '../../../base/logger.ts'
 import type { LocalService } from '../sidecars.ts'
 import { readSavedService } from './consul-records.ts'

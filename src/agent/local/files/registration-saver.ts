@@ -1,6 +1,6 @@
 import type { Clock } from '../../../base/clock.ts'
 import { failure } from '../../../base/failure.ts'
-import { writeRetryMs } from '../../../base/files/write-queue.ts'
+import { writeRetryMs } from '../../../system/files/write-queue.ts'
 import type { Kind } from '../registration-tokens.ts'
 import type { RegistrationFiles } from './registration-files.ts'
 

@@ -3,8 +3,8 @@ import type { Logger } from '../../../base/logger.ts'
 import type { CheckStatus } from '../../../state/records.ts'
 import { readStatus } from '../../../consul-json/check.ts'
 import { membersOf, text } from '../../../records/decode.ts'
-import { replaceFile } from '../../../base/files/replace-file.ts'
-import { fileWrites, writeRetryMs } from '../../../base/files/write-queue.ts'
+import { replaceFile } from '../../../system/files/replace-file.ts'
+import { fileWrites, writeRetryMs } from '../../../system/files/write-queue.ts'
 
 /** The last result of a check. */
 export interface CheckState {

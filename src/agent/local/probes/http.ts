@@ -4,7 +4,7 @@ import {
   type HttpError,
   type HttpRequest,
   type ResponseStream,
-} from '../../../base/http/client.ts'
+} from '../../../net/http/client.ts'
 import type { CheckStatus } from '../../../state/records.ts'
 import { cutBytes } from '../checks/check-output.ts'
 import type { CheckAction } from '../../../ports/local-services.ts'

@@ -1,7 +1,7 @@
 import type { CheckAction } from '../../../ports/local-services.ts'
 import { failedWith, type Probe } from './probe.ts'
 import { runProgram } from '../../programs/program.ts'
-import { system } from '../../../base/system/system.ts'
+import { system } from '../../../system/system.ts'
 
 const outputBytesMax = 4096
 

@@ -1,4 +1,4 @@
-import { lacksDescriptor } from '../../../base/files/descriptors.ts'
+import { lacksDescriptor } from '../../../system/files/descriptors.ts'
 import type { CheckStatus } from '../../../state/records.ts'
 
 export interface ProbeResult {

@@ -1,6 +1,6 @@
 import { type Socket, createSocket } from 'node:dgram'
 import { isIPv6 } from 'node:net'
-import { lookupOne } from '../../../base/dial/lookup.ts'
+import { lookupOne } from '../../../net/dial/lookup.ts'
 import type { CheckAction } from '../../../ports/local-services.ts'
 import { dialErrorText, lookupFor, targetOf } from './dial.ts'
 import { failedWith, fixedProbe, type Probe, type ProbeResult } from './probe.ts'

@@ -1,5 +1,5 @@
 import type { Logger } from '../../../base/logger.ts'
-import { endingCauses, isExitCode } from '../../../base/rules/ending.ts'
+import { endingCauses, isExitCode } from '../../../domain/ending.ts'
 import { membersOf, text } from '../../../records/decode.ts'
 import type { RecordFolder } from '../files/record-folder.ts'
 import { keyOf } from './core/removals.ts'

@@ -1,10 +1,10 @@
 /** The one cluster that an agent belongs to. This collects the facts for `decide`, and carries out its decisions. */
 import { isDeepStrictEqual } from 'node:util'
-import type { Condition } from '../../../base/condition.ts'
+import type { Condition } from '../../../domain/condition.ts'
 import { badRequest } from '../../../base/failure.ts'
 import { Listeners } from '../../../base/listeners.ts'
 import type { Logger } from '../../../base/logger.ts'
-import { formatAddress } from '../../../base/net/address.ts'
+import { formatAddress } from '../../../base/address.ts'
 import type { GossipPool, JoinRules, Meeting, PoolMember } from '../../../gossip/index.ts'
 import type { ServerDirectory } from '../server-directory.ts'
 import { publishTag, refuseMember, serverOf, shortId, usesTag, type ServerMember } from '../tags.ts'

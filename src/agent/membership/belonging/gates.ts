@@ -1,6 +1,6 @@
 /** What the LAN pool admits: nothing of another cluster. Consul's agents and new ones have no cluster, and pass. */
 import type { Clock } from '../../../base/clock.ts'
-import type { Condition } from '../../../base/condition.ts'
+import type { Condition } from '../../../domain/condition.ts'
 import type { ClusterRules, Meeting, PoolMember } from '../../../gossip/index.ts'
 import type { ServerDirectory } from '../server-directory.ts'
 import { clusterOf, serverOf, shortId } from '../tags.ts'

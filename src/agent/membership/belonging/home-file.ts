@@ -2,8 +2,8 @@
 import { hash } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { replaceFile } from '../../../base/files/replace-file.ts'
-import { fileWrites } from '../../../base/files/write-queue.ts'
+import { replaceFile } from '../../../system/files/replace-file.ts'
+import { fileWrites } from '../../../system/files/write-queue.ts'
 import type { Logger } from '../../../base/logger.ts'
 import type { AgentConfig } from '../../../config/config.ts'
 

@@ -3,7 +3,7 @@
  * a wrong move, its applications read and write the stranger's data without any error. So every move is reported.
  */
 import type { Clock } from '../../../base/clock.ts'
-import type { Condition } from '../../../base/condition.ts'
+import type { Condition } from '../../../domain/condition.ts'
 import { shortId } from '../tags.ts'
 
 const reportedMs = 3_600_000

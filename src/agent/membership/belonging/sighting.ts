@@ -1,5 +1,5 @@
 /** What the state that another agent has sent tells about its cluster. Pure. */
-import { formatAddress } from '../../../base/net/address.ts'
+import { formatAddress } from '../../../base/address.ts'
 import type { Meeting } from '../../../gossip/index.ts'
 import { clusterOf, serverOf, shortId, type ServerMember } from '../tags.ts'
 

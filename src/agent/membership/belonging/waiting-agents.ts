@@ -1,6 +1,6 @@
 /** An agent that waits for its lost cluster cannot report to a leader. So the servers that it asks to join speak for it. */
 import type { Clock } from '../../../base/clock.ts'
-import type { Condition } from '../../../base/condition.ts'
+import type { Condition } from '../../../domain/condition.ts'
 import { counted } from '../../../base/counted.ts'
 import { isShortId, shortId } from '../tags.ts'
 

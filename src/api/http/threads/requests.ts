@@ -1,6 +1,6 @@
 /** Runs in the main thread and handles the requests that one HTTP thread relays. */
 import { Cancellation } from '../../../base/cancellation.ts'
-import { holdRequest, memoryOf } from '../../../base/system/held-requests.ts'
+import { holdRequest, memoryOf } from '../../../system/held-requests.ts'
 import { keptBytesMax, RepeatableBody } from '../../../ports/repeatable-body.ts'
 import type { ApiReply } from '../../../ports/request.ts'
 import { isWriteMethod, type ClassifiedHandler, type ClassifiedRequest } from '../../../ports/route.ts'

@@ -10,7 +10,7 @@ import type { UiFiles } from '../ui-files.ts'
 import { receiver, Sender, type Batch } from './channel.ts'
 import { ThreadCache } from './thread-cache.ts'
 import type { NewConnection, ToMain, ToThread } from './messages.ts'
-import { memory as account } from '../../../base/system/memory.ts'
+import { memory as account } from '../../../system/memory.ts'
 import { Relay } from './relay.ts'
 import { SharedMemory } from './shared-memory.ts'
 

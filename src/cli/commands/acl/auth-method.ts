@@ -1,4 +1,4 @@
-import { parseMerging } from '../../../base/syntax/members.ts'
+import { parseMerging } from '../../../formats/members.ts'
 import { describeJsonError } from '../../json-error.ts'
 import type { FlagTable, FlagValues } from '../../../config/flags.ts'
 import { formatDurationMs } from '../../../base/duration.ts'

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs'
-import { decodeText } from '../../../base/text.ts'
+import { decodeText } from '../../../formats/text.ts'
 import { CliError } from '../../cli-error.ts'
 import type { CliEnvironment } from '../../environment.ts'
 import { recordCommand } from './record-command.ts'

@@ -2,7 +2,7 @@
 import type { ApiResponse } from '../../../api/client/client.ts'
 import { formatDurationMs } from '../../../base/duration.ts'
 import { anonymousAccessorId, unknownAccessorId } from '../../../base/failure.ts'
-import { printable } from '../../../base/syntax/printable.ts'
+import { printable } from '../../../formats/printable.ts'
 import { CliError } from '../../cli-error.ts'
 import { columns } from '../../columns.ts'
 import { wholeId } from './ids.ts'

@@ -1,7 +1,7 @@
 /** `acl grant`: the rights of an application in one command. */
 import { existsSync } from 'node:fs'
 import { isApplicationName, markOf, policyNameOf } from '../../../access/grant-command.ts'
-import { printable } from '../../../base/syntax/printable.ts'
+import { printable } from '../../../formats/printable.ts'
 import { parseFlags, type FlagTable } from '../../../config/flags.ts'
 import { clusterFlags, idleFlags, reachFlags } from '../../agent-api.ts'
 import { CliError } from '../../cli-error.ts'

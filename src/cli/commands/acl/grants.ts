@@ -1,9 +1,9 @@
 /** Flags for the permissions of a token or a role. */
 import { readFileSync } from 'node:fs'
 import type { FlagTable, FlagValues } from '../../../config/flags.ts'
-import { buildHcl } from '../../../base/syntax/hcl.ts'
-import { buildJson, keepMembers, Members } from '../../../base/syntax/members.ts'
-import { decodeText, parseJson } from '../../../base/text.ts'
+import { buildHcl } from '../../../formats/hcl.ts'
+import { buildJson, keepMembers, Members } from '../../../formats/members.ts'
+import { decodeText, parseJson } from '../../../formats/text.ts'
 import type { AgentApi } from '../../agent-api.ts'
 import { CliError } from '../../cli-error.ts'
 import { wholeId } from './ids.ts'

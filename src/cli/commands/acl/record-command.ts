@@ -1,6 +1,6 @@
 /** Commands that print ACL records as text or JSON. */
 import type { FlagTable, FlagValues } from '../../../config/flags.ts'
-import { exactText } from '../../../base/syntax/exact-json.ts'
+import { exactText } from '../../../formats/exact-json.ts'
 import { clusterFlags } from '../../agent-api.ts'
 import { agentCommand, type AgentCommand, type Call, type Command } from '../../command.ts'
 import { CliError } from '../../cli-error.ts'

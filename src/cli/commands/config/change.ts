@@ -1,6 +1,6 @@
 import type { ApiResponse } from '../../../api/client/client.ts'
-import { exactText } from '../../../base/syntax/exact-json.ts'
-import { printable } from '../../../base/syntax/printable.ts'
+import { exactText } from '../../../formats/exact-json.ts'
+import { printable } from '../../../formats/printable.ts'
 import type { FlagValues } from '../../../config/flags.ts'
 import { entryLabel } from '../../../features/mesh/entries/entry.ts'
 import { clusterFlags, type AgentApi } from '../../agent-api.ts'

@@ -1,5 +1,5 @@
-import { exactText } from '../../../base/syntax/exact-json.ts'
-import { printable } from '../../../base/syntax/printable.ts'
+import { exactText } from '../../../formats/exact-json.ts'
+import { printable } from '../../../formats/printable.ts'
 import { clusterFlags } from '../../agent-api.ts'
 import { agentCommand } from '../../command.ts'
 import { CliError } from '../../cli-error.ts'

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
-import { exactText } from '../../../base/syntax/exact-json.ts'
-import { decodeText } from '../../../base/text.ts'
+import { exactText } from '../../../formats/exact-json.ts'
+import { decodeText } from '../../../formats/text.ts'
 import { isObject, type Block } from '../../../config/values.ts'
 import { clusterFlags } from '../../agent-api.ts'
 import { agentCommand } from '../../command.ts'

@@ -1,5 +1,5 @@
 import { Cancellation } from '../../../base/cancellation.ts'
-import { printable } from '../../../base/syntax/printable.ts'
+import { printable } from '../../../formats/printable.ts'
 import type { Question } from '../../../features/mesh/explain/facts.ts'
 import { explainPath } from '../../../features/mesh/explain/feature.ts'
 import { gather } from '../../../features/mesh/explain/gather.ts'

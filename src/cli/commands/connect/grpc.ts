@@ -1,8 +1,8 @@
 /** The commands for gRPC without a proxy. */
 import { resolve } from 'node:path'
-import { withoutLogin } from '../../../base/net/without-login.ts'
+import { withoutLogin } from '../../../net/without-login.ts'
 import { Cancellation } from '../../../base/cancellation.ts'
-import { parseAddress } from '../../../base/net/address.ts'
+import { parseAddress } from '../../../base/address.ts'
 import { pause } from '../../../base/pause.ts'
 import type { FlagTable, FlagValues } from '../../../config/flags.ts'
 import { serviceNameProblem } from '../../../features/mesh/ca/records.ts'

@@ -1,5 +1,5 @@
 /** The flags of `connect proxy`, and the proxy that they describe if it has no registration. */
-import { isAnyAddress, parseAddress, type Address } from '../../../base/net/address.ts'
+import { isAnyAddress, parseAddress, type Address } from '../../../base/address.ts'
 import type { FlagValues } from '../../../config/flags.ts'
 import type { Registration } from '../../../features/mesh/watch/proxy-state.ts'
 import { serviceProxy } from '../../../records/proxy.ts'

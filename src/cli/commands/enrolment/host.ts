@@ -1,5 +1,5 @@
 import type { ClusterKeyState, EnrolledHost, RemovedHost } from '../../../../sdk/src/index.ts'
-import { printable } from '../../../base/syntax/printable.ts'
+import { printable } from '../../../formats/printable.ts'
 import { clusterFlags } from '../../agent-api.ts'
 import { columns } from '../../columns.ts'
 import { agentCommand } from '../../command.ts'

@@ -1,6 +1,6 @@
 import type { Invitation, InvitationDefinition, NewInvitation } from '../../../../sdk/src/index.ts'
 import { parseDurationMs } from '../../../base/duration.ts'
-import { printable } from '../../../base/syntax/printable.ts'
+import { printable } from '../../../formats/printable.ts'
 import { clusterFlags, type AgentApi } from '../../agent-api.ts'
 import { CliError } from '../../cli-error.ts'
 import { columns } from '../../columns.ts'

@@ -1,5 +1,5 @@
 /** How the commands name and print intentions. */
-import { printable } from '../../../base/syntax/printable.ts'
+import { printable } from '../../../formats/printable.ts'
 import type { Query } from '../../agent-api.ts'
 import { CliError } from '../../cli-error.ts'
 

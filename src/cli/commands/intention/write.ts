@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import type { ApiResponse } from '../../../api/client/client.ts'
-import { decodeText } from '../../../base/text.ts'
+import { decodeText } from '../../../formats/text.ts'
 import { queryName } from '../../../features/mesh/intentions/intention.ts'
 import { decodeTrusted, dictionary, each, list, object, text } from '../../../records/decode.ts'
 import { clusterFlags, type AgentApi } from '../../agent-api.ts'

@@ -1,4 +1,4 @@
-import { exactText } from '../../../base/syntax/exact-json.ts'
+import { exactText } from '../../../formats/exact-json.ts'
 import { clusterFlags } from '../../agent-api.ts'
 import { agentCommand, type Call } from '../../command.ts'
 import { printWarnings } from '../../warnings.ts'

@@ -1,8 +1,8 @@
 /** Prints namespaces as text or JSON. */
 import type { Namespace, NamespaceUsage } from '../../../../sdk/src/index.ts'
-import { formatBytes } from '../../../base/syntax/bytes.ts'
-import { exactText } from '../../../base/syntax/exact-json.ts'
-import { printable } from '../../../base/syntax/printable.ts'
+import { formatBytes } from '../../../formats/bytes.ts'
+import { exactText } from '../../../formats/exact-json.ts'
+import { printable } from '../../../formats/printable.ts'
 import type { FlagTable, FlagValues } from '../../../config/flags.ts'
 import { CliError } from '../../cli-error.ts'
 

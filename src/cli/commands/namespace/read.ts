@@ -1,5 +1,5 @@
 import type { Namespace } from '../../../../sdk/src/index.ts'
-import { namespaceFault, onlyNamespaceHeader } from '../../../base/rules/namespace.ts'
+import { namespaceFault, onlyNamespaceHeader } from '../../../domain/namespace.ts'
 import { clusterFlags, type AgentApi } from '../../agent-api.ts'
 import { CliError } from '../../cli-error.ts'
 import { agentCommand, expectNoFlags } from '../../command.ts'

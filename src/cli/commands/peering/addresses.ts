@@ -1,6 +1,6 @@
 /** After `services share`: what the target still cannot reach. It asks over HTTP, because the command may have no DNS. */
 import type { HealthEntry } from '../../../../sdk/src/index.ts'
-import { printable } from '../../../base/syntax/printable.ts'
+import { printable } from '../../../formats/printable.ts'
 import { CliError } from '../../cli-error.ts'
 import type { Half, Pair } from './pair.ts'
 import { readPeering } from './requests.ts'

@@ -1,5 +1,5 @@
 /** What the commands that peer say on standard error. The peering exists by then, so a failed read is no error. */
-import { printable } from '../../../base/syntax/printable.ts'
+import { printable } from '../../../formats/printable.ts'
 import type { AgentApi } from '../../agent-api.ts'
 import { CliError } from '../../cli-error.ts'
 import type { CliEnvironment } from '../../environment.ts'

@@ -1,7 +1,7 @@
 /** `peering list` and `peering read`. Errors and addresses come from the peer, so all text is made printable. */
 import type { Peering } from '../../../../sdk/src/index.ts'
 import { compareText } from '../../../base/order.ts'
-import { printable } from '../../../base/syntax/printable.ts'
+import { printable } from '../../../formats/printable.ts'
 import { clusterFlags } from '../../agent-api.ts'
 import { columns } from '../../columns.ts'
 import { agentCommand } from '../../command.ts'

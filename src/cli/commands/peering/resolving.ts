@@ -2,7 +2,7 @@
 import { performance } from 'node:perf_hooks'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { HealthEntry, Peering } from '../../../../sdk/src/index.ts'
-import { printable } from '../../../base/syntax/printable.ts'
+import { printable } from '../../../formats/printable.ts'
 import type { AgentApi } from '../../agent-api.ts'
 import { CliError, TransientCliError } from '../../cli-error.ts'
 import type { Pair } from './pair.ts'

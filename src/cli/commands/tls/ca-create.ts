@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto'
-import { newKeyPair } from '../../../base/tls/keys.ts'
+import { newKeyPair } from '../../../net/tls/keys.ts'
 import { parseFlags, type FlagTable } from '../../../config/flags.ts'
 import type { Command } from '../../command.ts'
 import { CliError } from '../../cli-error.ts'

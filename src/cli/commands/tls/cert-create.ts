@@ -1,11 +1,11 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { isIP } from 'node:net'
-import { newKeyPair } from '../../../base/tls/keys.ts'
+import { newKeyPair } from '../../../net/tls/keys.ts'
 import { parseFlags, type FlagTable, type FlagValues } from '../../../config/flags.ts'
 import { readPair, UnusableFile } from '../../../config/tls-files.ts'
 import type { Command } from '../../command.ts'
-import { plainHost } from '../../../base/net/ip.ts'
+import { plainHost } from '../../../base/ip.ts'
 import { CliError } from '../../cli-error.ts'
 import { checkName, saveNew, validityOf } from './new-files.ts'
 

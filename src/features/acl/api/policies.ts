@@ -8,7 +8,7 @@ import { policyJson, policyStubJson } from '../json/records.ts'
 import { encodeJson, encodeRows } from '../../../consul-json/encode.ts'
 import type { ApiReply } from '../../../ports/request.ts'
 import { badRequest, failure } from '../../../base/failure.ts'
-import { jsonExcess } from '../../../base/syntax/json-limits.ts'
+import { jsonExcess } from '../../../formats/json-limits.ts'
 import type { PolicyRecord } from '../../../state/access.ts'
 import type { Query } from '../../../state/reader.ts'
 import {

@@ -11,7 +11,7 @@ import {
 } from '../../../ports/access.ts'
 import type { ApiReply } from '../../../ports/request.ts'
 import { badRequest, failure } from '../../../base/failure.ts'
-import { defaultNamespace, namespaceFault } from '../../../base/rules/namespace.ts'
+import { defaultNamespace, namespaceFault } from '../../../domain/namespace.ts'
 import type { TokenRecord } from '../../../state/access.ts'
 import { askPrimary, knowsToken, type AclContext } from './context.ts'
 import type { Call } from '../../../api/call.ts'

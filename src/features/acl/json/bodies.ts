@@ -18,7 +18,7 @@ import {
   text,
   type Reader,
 } from '../../../records/decode.ts'
-import { jsonLimits } from '../../../base/syntax/json-limits.ts'
+import { jsonLimits } from '../../../formats/json-limits.ts'
 
 /** A link to a policy or role: by ID, or by name if there is no ID. */
 export interface LinkBody {

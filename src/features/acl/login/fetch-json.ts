@@ -1,9 +1,9 @@
 /** Requests to the servers that auth methods depend on. */
 import { setTimeout as delay } from 'node:timers/promises'
 import { RegistryError } from '../../../base/failure.ts'
-import { HttpClient, readBody } from '../../../base/http/client.ts'
-import type { RedirectRule } from '../../../base/http/redirects.ts'
-import { trusting } from '../../../base/net/trust.ts'
+import { HttpClient, readBody } from '../../../net/http/client.ts'
+import type { RedirectRule } from '../../../net/http/redirects.ts'
+import { trusting } from '../../../net/trust.ts'
 import { authFailure } from './auth-method.ts'
 
 /** The total time for all attempts of one fetch, including the pauses between them. */

@@ -1,6 +1,6 @@
 /** The auth method for Kubernetes service accounts. The Kubernetes API server verifies their tokens. */
 import { X509Certificate } from 'node:crypto'
-import { withoutLogin } from '../../../base/net/without-login.ts'
+import { withoutLogin } from '../../../net/without-login.ts'
 import { realEnvironment } from '../../../agent/discovery/ask.ts'
 import { readPodAccount, type Account, type Pod } from '../../../agent/discovery/pod-account.ts'
 import { each, list, object, text } from '../../../records/decode.ts'

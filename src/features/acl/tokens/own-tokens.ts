@@ -6,7 +6,7 @@ import { hash } from 'node:crypto'
 import { join } from 'node:path'
 import { failure } from '../../../base/failure.ts'
 import type { Logger } from '../../../base/logger.ts'
-import { isSameSecret } from '../../../base/tls/same-secret.ts'
+import { isSameSecret } from '../../../net/tls/same-secret.ts'
 import type { Stop } from '../../../base/stop.ts'
 import {
   tokenPurposes,
@@ -15,7 +15,7 @@ import {
   type TokenPurpose,
 } from '../../../ports/agent-tokens.ts'
 import type { AclConfig } from '../settings.ts'
-import { fileWrites } from '../../../base/files/write-queue.ts'
+import { fileWrites } from '../../../system/files/write-queue.ts'
 import { readTokens, writeTokens, type ByPurpose } from './token-file.ts'
 
 interface Settings {

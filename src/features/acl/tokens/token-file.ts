@@ -1,8 +1,8 @@
 /** `acl-tokens.json`: the tokens that were set over HTTP. It is Consul's file, with one more field. */
 import { readFile } from 'node:fs/promises'
 import { failure } from '../../../base/failure.ts'
-import { replaceFile } from '../../../base/files/replace-file.ts'
-import { fileWrites } from '../../../base/files/write-queue.ts'
+import { replaceFile } from '../../../system/files/replace-file.ts'
+import { fileWrites } from '../../../system/files/write-queue.ts'
 import type { TokenPurpose } from '../../../ports/agent-tokens.ts'
 
 export type ByPurpose = Partial<Record<TokenPurpose, string>>

@@ -1,7 +1,7 @@
 /** One subject in the cache of one token. */
 import { Listeners } from '../../../base/listeners.ts'
 import type { Stop } from '../../../base/stop.ts'
-import { processLocal } from '../../../base/system/process-local.ts'
+import { processLocal } from '../../../base/process-local.ts'
 import { patch } from '../edits.ts'
 import { kindOf, type Change, type Head, type Kind, type Subject } from '../protocol.ts'
 import { shapes } from '../rows.ts'

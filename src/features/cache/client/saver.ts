@@ -1,8 +1,8 @@
 /** Persists the cache in a file. A disk problem only affects that file, never the in-memory cache. */
 import { readFile, rm } from 'node:fs/promises'
 import type { Clock } from '../../../base/clock.ts'
-import type { Condition } from '../../../base/condition.ts'
-import { replaceFile } from '../../../base/files/replace-file.ts'
+import type { Condition } from '../../../domain/condition.ts'
+import { replaceFile } from '../../../system/files/replace-file.ts'
 import type { Logger } from '../../../base/logger.ts'
 import type { Stop } from '../../../base/stop.ts'
 import { withTimeout } from '../../../base/timeout.ts'

@@ -1,7 +1,7 @@
 /** What the cache holds and how old it is, for `info`, the log and metrics. */
 import type { Clock } from '../../../base/clock.ts'
-import type { Condition } from '../../../base/condition.ts'
-import type { Metrics } from '../../../base/metrics.ts'
+import type { Condition } from '../../../domain/condition.ts'
+import type { Metrics } from '../../../domain/metrics.ts'
 import { isKeyKind } from '../protocol.ts'
 import type { Cache, EntryRef } from './cache.ts'
 

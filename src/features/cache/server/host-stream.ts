@@ -2,7 +2,7 @@
 import type { RegistryContext } from '../../../api/reading/registry-context.ts'
 import type { Rights } from '../../../api/rights.ts'
 import { RegistryError } from '../../../base/failure.ts'
-import type { Meter } from '../../../base/metrics.ts'
+import type { Meter } from '../../../domain/metrics.ts'
 import type { Stop } from '../../../base/stop.ts'
 import type { Registry } from '../../../ports/registry.ts'
 import type { SendNow } from '../../../ports/request.ts'

@@ -1,7 +1,7 @@
 /** Runs on the leader: tracks which servers are probing, and accepts their results. */
 import { timingSafeEqual } from 'node:crypto'
 import type { Clock } from '../../../base/clock.ts'
-import type { Condition } from '../../../base/condition.ts'
+import type { Condition } from '../../../domain/condition.ts'
 import { failure } from '../../../base/failure.ts'
 import type { RunResult } from '../../../ports/local-services.ts'
 import type { Registry } from '../../../ports/registry.ts'

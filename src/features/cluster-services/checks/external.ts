@@ -1,6 +1,6 @@
 /** Reads the checks of external nodes, by the conventions of consul-esm. Pure. */
 import { intervalMsMin, rulesOf } from '../../../agent/local/checks/held-check.ts'
-import type { Condition } from '../../../base/condition.ts'
+import type { Condition } from '../../../domain/condition.ts'
 import { RegistryError } from '../../../base/failure.ts'
 import type { Steps } from '../../../base/steps.ts'
 import { checkDefinition, readCheckBody } from '../../../consul-json/check-body.ts'

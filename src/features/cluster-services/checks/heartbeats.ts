@@ -4,7 +4,7 @@
  */
 import { cutOutput, expiredOutput } from '../../../agent/local/checks/check-output.ts'
 import type { Clock } from '../../../base/clock.ts'
-import type { Meter, Metrics } from '../../../base/metrics.ts'
+import type { Meter, Metrics } from '../../../domain/metrics.ts'
 import type { ChecksConfig } from '../../../config/checks.ts'
 import type { RunResult } from '../../../ports/local-services.ts'
 import { AwakeTime } from '../../../server/leader/awake-time.ts'

@@ -1,6 +1,6 @@
 /** Derives from the state which checks the servers must run. Every server holds the full list, so that it can take over. */
 import type { Clock } from '../../../base/clock.ts'
-import { retentionMsMax } from '../../../base/rules/protection-options.ts'
+import { retentionMsMax } from '../../../domain/protection-options.ts'
 import { runSteps, type Steps } from '../../../base/steps.ts'
 import type { Stop } from '../../../base/stop.ts'
 import { onChange } from '../../../server/leader/passes.ts'

@@ -1,7 +1,7 @@
 /** Alerts operators when this server cannot trust its own probes, because failed instances then stay in use for longer. */
 import type { Clock } from '../../../base/clock.ts'
-import type { Condition } from '../../../base/condition.ts'
-import type { Meter, Metrics } from '../../../base/metrics.ts'
+import type { Condition } from '../../../domain/condition.ts'
+import type { Meter, Metrics } from '../../../domain/metrics.ts'
 
 /** `discarded` happens at every election, so it is only counted. */
 export type ProbeFault = 'discarded' | 'keeps pausing' | 'too many open'

@@ -1,7 +1,7 @@
 /** Runs on the leader: writes check results to the catalog, serialized per check. */
 import { failure } from '../../../base/failure.ts'
 import type { Logger } from '../../../base/logger.ts'
-import type { Meter, Metrics } from '../../../base/metrics.ts'
+import type { Meter, Metrics } from '../../../domain/metrics.ts'
 import { TransientMap } from '../../../base/transient-map.ts'
 import type { ChecksConfig } from '../../../config/checks.ts'
 import type { RunResult } from '../../../ports/local-services.ts'

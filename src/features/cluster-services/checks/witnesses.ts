@@ -3,7 +3,7 @@
  * server then raises a condition instead of deregistering instances.
  */
 import type { Clock } from '../../../base/clock.ts'
-import type { Condition } from '../../../base/condition.ts'
+import type { Condition } from '../../../domain/condition.ts'
 import type { RunResult } from '../../../ports/local-services.ts'
 import { isNetworkAction } from '../guard.ts'
 import { isRegisteredAgain, type Job, type JobBoard } from './job-board.ts'

@@ -1,7 +1,7 @@
 /** The per-service catalog data that the graph needs. */
 import type { Rights } from '../../../api/rights.ts'
-import { isMaintenanceId } from '../../../base/rules/check-ids.ts'
-import { worstStatus } from '../../../base/rules/traffic.ts'
+import { isMaintenanceId } from '../../../domain/check-ids.ts'
+import { worstStatus } from '../../../domain/traffic.ts'
 import type { Steps } from '../../../base/steps.ts'
 import type { Upstream } from '../../../records/proxy.ts'
 import type { StateReader } from '../../../state/reader.ts'

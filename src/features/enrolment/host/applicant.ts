@@ -1,6 +1,6 @@
 /** A host's side of the exchange: it asks one server after the other, until one gives the answer that it waits for. */
 import type { Random } from '../../../base/random.ts'
-import { parseAddress } from '../../../base/net/address.ts'
+import { parseAddress } from '../../../base/address.ts'
 import type { AgentConfig } from '../../../config/config.ts'
 import type { TlsSettings } from '../../../ports/tls.ts'
 import { ask, type Answer, type Application } from '../exchange.ts'

@@ -2,7 +2,7 @@
 import { publishTag, serverOf, shortId } from '../../../agent/membership/tags.ts'
 import { exponentialBackoff } from '../../../base/backoff.ts'
 import { Cancellation } from '../../../base/cancellation.ts'
-import type { Condition } from '../../../base/condition.ts'
+import type { Condition } from '../../../domain/condition.ts'
 import { failure } from '../../../base/failure.ts'
 import { pause } from '../../../base/pause.ts'
 import { stopAll, type Stop } from '../../../base/stop.ts'

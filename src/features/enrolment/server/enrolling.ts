@@ -1,5 +1,5 @@
 /** Collects the facts for `judge`, and turns its verdict into a change. */
-import { isSameSecret } from '../../../base/tls/same-secret.ts'
+import { isSameSecret } from '../../../net/tls/same-secret.ts'
 import { isExternalNode } from '../../../state/catalog/agent-nodes.ts'
 import { serfHealth } from '../../../state/catalog/serf-health.ts'
 import { foldCase } from '../../../state/topics.ts'

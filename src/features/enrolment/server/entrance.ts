@@ -1,9 +1,9 @@
 /** Answers the requests to enrol and to renew. Anybody can send one, so a stranger must cause no work beyond this server. */
 import type { TLSSocket } from 'node:tls'
 import { serverOf } from '../../../agent/membership/tags.ts'
-import { TokenBucket } from '../../../agent/token-bucket.ts'
-import { formatAddress } from '../../../base/net/address.ts'
-import { isUuid } from '../../../base/rules/uuid.ts'
+import { TokenBucket } from '../../../base/token-bucket.ts'
+import { formatAddress } from '../../../base/address.ts'
+import { isUuid } from '../../../domain/uuid.ts'
 import { outdatedMs } from '../../../ports/request.ts'
 import * as decode from '../../../records/decode.ts'
 import { fingerprintOf } from '../../../rpc/agent-name.ts'

@@ -4,7 +4,7 @@ import { operatorAccessorId, replicationAccessorId } from '../../../access/built
 import { writeMissingBuiltIns } from '../../../access/missing-built-ins.ts'
 import { withHashes } from '../../../access/new-token.ts'
 import { anonymousAccessorId } from '../../../base/failure.ts'
-import { level11 } from '../../../base/format-level.ts'
+import { level11 } from '../../../domain/format-level.ts'
 import type { PoolMember } from '../../../gossip/index.ts'
 import type { LeaderTask } from '../../../server/leader/task-loop.ts'
 import { generationTag } from '../secured.ts'

@@ -1,7 +1,7 @@
 /** A server's certificate and gossip keys. They follow from its key file, and from the salts in the state. */
 import { isDeepStrictEqual } from 'node:util'
 import { Listeners } from '../../../base/listeners.ts'
-import { newKeyPair } from '../../../base/tls/keys.ts'
+import { newKeyPair } from '../../../net/tls/keys.ts'
 import { Keyring, type PoolMember } from '../../../gossip/index.ts'
 import type { TlsSettings, TlsSource } from '../../../ports/tls.ts'
 import { serverName } from '../../../rpc/agent-name.ts'

@@ -1,5 +1,5 @@
 /** The leader's task that forgets ephemeral hosts, old removals, ended invitations, and tokens without a host. */
-import type { Condition } from '../../../base/condition.ts'
+import type { Condition } from '../../../domain/condition.ts'
 import type { LeaderTask } from '../../../server/leader/task-loop.ts'
 import { metadataTopic } from '../../../state/index.ts'
 import type { Change, HostRow, InvitationRow } from '../tables.ts'

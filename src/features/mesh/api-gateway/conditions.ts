@@ -1,5 +1,5 @@
 /** The conditions that servers raise for API gateways. Routes and certificates that no gateway uses raise none. */
-import type { Condition } from '../../../base/condition.ts'
+import type { Condition } from '../../../domain/condition.ts'
 import type { StateReader } from '../../../state/reader.ts'
 import { expiryConditions, validitiesIn, type Supplied } from '../ca/validity.ts'
 import { entryLabel, type Entries } from '../entries/entry.ts'

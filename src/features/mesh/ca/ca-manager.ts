@@ -1,7 +1,7 @@
 /** The leader creates the CA, removes old roots, monitors Vault, and in a secondary datacenter syncs with the primary. */
 import { exponentialBackoff } from '../../../base/backoff.ts'
 import { Cancellation } from '../../../base/cancellation.ts'
-import type { Condition } from '../../../base/condition.ts'
+import type { Condition } from '../../../domain/condition.ts'
 import { codeOf } from '../../../base/error-code.ts'
 import { failure } from '../../../base/failure.ts'
 import type { Logger } from '../../../base/logger.ts'

@@ -6,7 +6,7 @@ import {
   type KeyObject,
   type X509Certificate,
 } from 'node:crypto'
-import { newKeyPairInBackground } from '../../../base/tls/keys.ts'
+import { newKeyPairInBackground } from '../../../net/tls/keys.ts'
 import { createCertificate, ownIdOf, pathLengthOf } from '../../../rpc/certificate.ts'
 import type { Unstamped } from '../../../state/index.ts'
 import { bitsOf, supportedKeys, withColons, type Signer } from './authority.ts'

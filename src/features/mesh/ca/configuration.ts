@@ -2,8 +2,8 @@
 import { formatDurationMs, parseDurationMs } from '../../../base/duration.ts'
 import { failure } from '../../../base/failure.ts'
 import { compareKeys } from '../../../base/order.ts'
-import { exactText } from '../../../base/syntax/exact-json.ts'
-import { parseFlag } from '../../../base/syntax/parse-flag.ts'
+import { exactText } from '../../../formats/exact-json.ts'
+import { parseFlag } from '../../../formats/parse-flag.ts'
 import { isObject } from '../../../config/values.ts'
 
 export type Config = Readonly<Record<string, unknown>>

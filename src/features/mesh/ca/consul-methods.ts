@@ -1,5 +1,5 @@
 /** The CA methods that Consul agents call. */
-import { fieldsOf, textOf, type Fields } from '../../../base/msgpack/value.ts'
+import { fieldsOf, textOf, type Fields } from '../../../formats/msgpack/value.ts'
 import { done, jsonValueOf, put, queryOf, read, readPlain } from '../../../consul-rpc/methods/method.ts'
 import type { Methods, Target } from '../../../consul-rpc/methods/method.ts'
 import { leaf, roots } from './records.ts'

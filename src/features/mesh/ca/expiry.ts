@@ -1,6 +1,6 @@
 /** Detects CA problems long before a service would be left without a certificate. */
 import { X509Certificate } from 'node:crypto'
-import type { Condition } from '../../../base/condition.ts'
+import type { Condition } from '../../../domain/condition.ts'
 import { activeRootOf, crossCertsOf, issuerOf, signerOf } from './authority.ts'
 import type { CertificateFiles } from './certificate-files.ts'
 import { builtInProvider, settingsIn } from './configuration.ts'

@@ -1,5 +1,5 @@
 /** The metrics of the CA and of leaf certificates. */
-import type { MetricTable } from '../../../base/metrics.ts'
+import type { MetricTable } from '../../../domain/metrics.ts'
 
 export const caMetrics = {
   'mesh.active-root-ca.expiry': {
@@ -26,7 +26,7 @@ export const caMetrics = {
   'leaf-certs.entries_count': { kind: 'gauge', help: 'Leaf certificates that this agent caches and renews' },
 } as const satisfies MetricTable
 
-declare module '../../../base/metrics.ts' {
+declare module '../../../domain/metrics.ts' {
   interface MetricTables {
     readonly ca: typeof caMetrics
   }

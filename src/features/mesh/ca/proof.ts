@@ -3,7 +3,7 @@
  * sign bare public keys. Only the key and signature vary, so agents need no ASN.1 library.
  */
 import { createPublicKey, type KeyObject } from 'node:crypto'
-import { signatureOf } from '../../../base/tls/keys.ts'
+import { signatureOf } from '../../../net/tls/keys.ts'
 
 /** A key for which a certificate is requested. */
 export interface ProvenKey {

@@ -1,8 +1,8 @@
 /** The server part of the CA. See `ServerFeature`. */
-import { TokenBucket, type Rate } from '../../../agent/token-bucket.ts'
+import { TokenBucket, type Rate } from '../../../base/token-bucket.ts'
 import type { RegistryContext } from '../../../api/reading/registry-context.ts'
 import { bindFeatureRoutes, type BoundRoute, type Handlers } from '../../../api/routing/route.ts'
-import type { Metrics } from '../../../base/metrics.ts'
+import type { Metrics } from '../../../domain/metrics.ts'
 import { settingsOf } from '../../../config/feature-settings.ts'
 import type { FeatureOnServer, ServerPorts } from '../../feature.ts'
 import { meshSettings } from '../settings.ts'

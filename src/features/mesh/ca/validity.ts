@@ -1,6 +1,6 @@
 /** When a root is dropped from the bundle, and when a certificate is about to expire. Used by conditions and `explain`. Pure. */
 import type { X509Certificate } from 'node:crypto'
-import type { Condition } from '../../../base/condition.ts'
+import type { Condition } from '../../../domain/condition.ts'
 import { certificatesIn, countCertificates } from './pem.ts'
 import type { Root } from './records.ts'
 

@@ -1,6 +1,6 @@
 /** The fields that the provider `vault` adds to `Config`. Pure. */
 import { compareKeys } from '../../../base/order.ts'
-import { parseFlag } from '../../../base/syntax/parse-flag.ts'
+import { parseFlag } from '../../../formats/parse-flag.ts'
 import { blocksOf } from '../../../config/values.ts'
 import {
   checkedConfig,

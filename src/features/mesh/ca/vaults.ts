@@ -2,7 +2,7 @@
 import { BoundedMap } from '../../../base/bounded-map.ts'
 import type { Clock } from '../../../base/clock.ts'
 import { Listeners } from '../../../base/listeners.ts'
-import { exactText } from '../../../base/syntax/exact-json.ts'
+import { exactText } from '../../../formats/exact-json.ts'
 import type { Config } from './configuration.ts'
 import type { Vault } from './vault/vault.ts'
 

@@ -1,5 +1,5 @@
 /** The methods with which sidecars on Consul agents request chains and defaults. */
-import { encodeValues, fieldsOf, listOf, numberOf, textOf } from '../../../base/msgpack/value.ts'
+import { encodeValues, fieldsOf, listOf, numberOf, textOf } from '../../../formats/msgpack/value.ts'
 import { freshnessOf, read, type Methods } from '../../../consul-rpc/methods/method.ts'
 import { chain, readChain } from './chain.ts'
 import { resolvedDefaults } from './defaults.ts'

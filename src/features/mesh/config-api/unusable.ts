@@ -1,6 +1,6 @@
 /** Finds stored entries that a write would reject. They come from earlier releases, from Consul, or from a restore. */
 import { unlimited } from '../../../base/budget.ts'
-import type { Condition } from '../../../base/condition.ts'
+import type { Condition } from '../../../domain/condition.ts'
 import { runSteps, type Steps } from '../../../base/steps.ts'
 import type { StateReader } from '../../../state/reader.ts'
 import { entryLabel, type ConfigEntry } from '../entries/entry.ts'

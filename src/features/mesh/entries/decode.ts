@@ -2,9 +2,9 @@
  * Reads an entry as users write it. Consul is lenient here, for the sake of HCL: names in any case or with underscores,
  * `"7"` for 7, a list of one object for an object, and one item for a list. Pure.
  */
-import { exactText } from '../../../base/syntax/exact-json.ts'
-import { nearest } from '../../../base/syntax/nearest.ts'
-import { parseFlag } from '../../../base/syntax/parse-flag.ts'
+import { exactText } from '../../../formats/exact-json.ts'
+import { nearest } from '../../../formats/nearest.ts'
+import { parseFlag } from '../../../formats/parse-flag.ts'
 import { isVoid, membersOf, onlyDefault, problemOfKeys, refusing } from '../../../records/decode.ts'
 import type { Shape } from '../../../records/types.ts'
 import { entryKinds, isEntryKind, recordOf, type ConfigEntry, type EntryKind } from './entry.ts'

@@ -1,5 +1,5 @@
 /** A config entry of any kind, and its JSON. Pure. */
-import { fieldsOf, textOf } from '../../../base/msgpack/value.ts'
+import { fieldsOf, textOf } from '../../../formats/msgpack/value.ts'
 import { compareKeys } from '../../../base/order.ts'
 import { membersOf } from '../../../records/decode.ts'
 import type { RecordType, Stamped } from '../../../records/record.ts'

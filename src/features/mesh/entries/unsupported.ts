@@ -1,5 +1,5 @@
 /** Consul config entry features that this mesh does not support. Users must never believe that such a rule is in effect. Pure. */
-import { hasValue, valueOf } from '../../../base/msgpack/value.ts'
+import { hasValue, valueOf } from '../../../formats/msgpack/value.ts'
 import type { ConfigEntry, EntryOf } from './entry.ts'
 import type { RequestFilters } from './kinds/api-routes.ts'
 import type { UpstreamConfig } from './kinds/service-defaults.ts'

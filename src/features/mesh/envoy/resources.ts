@@ -1,6 +1,6 @@
 /** Everything that one Envoy needs, as a pure function of its state. */
 import { invariant } from '../../../base/invariant.ts'
-import { processLocal } from '../../../base/system/process-local.ts'
+import { processLocal } from '../../../base/process-local.ts'
 import type { ApiGatewayState, MeshGatewayState, ProxyState } from '../watch/proxy-state.ts'
 import type { EnvoyJson, Resource } from './resource.ts'
 import { ingressResources } from './ingress.ts'

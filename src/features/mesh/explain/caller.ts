@@ -1,5 +1,5 @@
 /** Finds the source's callers, and whether each has an entry point into the mesh that leads to the destination. */
-import { formatAddress } from '../../../base/net/address.ts'
+import { formatAddress } from '../../../base/address.ts'
 import { emptyProxy, proxyKind, type Upstream } from '../../../records/proxy.ts'
 import { foldCase } from '../../../state/topics.ts'
 import { chainPath } from '../chain/chain.ts'

@@ -1,5 +1,5 @@
 /** The known facts about the path from one service to another, and the findings that an explanation reports. */
-import type { Health } from '../../../base/rules/traffic.ts'
+import type { Health } from '../../../domain/traffic.ts'
 import type { ServiceProxy } from '../../../records/proxy.ts'
 import type { BoundGateway } from '../api-gateway/bound.ts'
 import type { HeldLeaf, Roots } from '../ca/records.ts'

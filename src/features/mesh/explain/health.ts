@@ -1,6 +1,6 @@
 /** Which instances get calls, and why the others do not. */
-import { isMaintenanceId, reservedFor } from '../../../base/rules/check-ids.ts'
-import { candidateOf, trafficWeights, worstStatus, type Candidate } from '../../../base/rules/traffic.ts'
+import { isMaintenanceId, reservedFor } from '../../../domain/check-ids.ts'
+import { candidateOf, trafficWeights, worstStatus, type Candidate } from '../../../domain/traffic.ts'
 import type { Check, Instance } from './facts.ts'
 import { oneLine, instanceLabel, shellWord } from './words.ts'
 

@@ -1,6 +1,6 @@
 /** What happens to the calls that a caller sends to one resolver. */
 import { formatDurationMs } from '../../../base/duration.ts'
-import { failoverOrder } from '../../../base/rules/traffic.ts'
+import { failoverOrder } from '../../../domain/traffic.ts'
 import { foldCase } from '../../../state/topics.ts'
 import { isHttpLike } from '../chain/chain.ts'
 import { numberSetting, protocolOf, usesHttp2 } from '../envoy/settings.ts'

@@ -1,5 +1,5 @@
 /** Reads instances from the responses of an agent. */
-import { realStatus } from '../../../base/rules/protected-status.ts'
+import { realStatus } from '../../../domain/protected-status.ts'
 import { proxyKind, serviceProxy } from '../../../records/proxy.ts'
 import { healthOf, isImported } from '../watch/endpoints.ts'
 import type { Instance } from './facts.ts'

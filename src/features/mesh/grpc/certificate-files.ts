@@ -2,7 +2,7 @@
 import { createPrivateKey } from 'node:crypto'
 import { mkdir, mkdtemp, readdir, readlink, rename, rm, symlink } from 'node:fs/promises'
 import { basename, join } from 'node:path'
-import { replacePrivateFile, syncFolder } from '../../../base/files/replace-file.ts'
+import { replacePrivateFile, syncFolder } from '../../../system/files/replace-file.ts'
 import { selfIssuedPem } from '../ca/anchors.ts'
 import type { Identity } from '../watch/proxy-state.ts'
 import { fileNames } from './bootstrap.ts'

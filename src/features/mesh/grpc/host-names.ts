@@ -2,7 +2,7 @@
 import { isIP } from 'node:net'
 import { Cancellation } from '../../../base/cancellation.ts'
 import type { Clock } from '../../../base/clock.ts'
-import { lookupOne } from '../../../base/dial/lookup.ts'
+import { lookupOne } from '../../../net/dial/lookup.ts'
 import { pause } from '../../../base/pause.ts'
 import type { UpstreamState } from '../watch/proxy-state.ts'
 

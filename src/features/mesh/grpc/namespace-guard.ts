@@ -1,8 +1,8 @@
 /** Keeps the gRPC programs of other namespaces from calling `default`, the only one that xDS serves. */
 import type { Clock } from '../../../base/clock.ts'
-import type { Condition } from '../../../base/condition.ts'
+import type { Condition } from '../../../domain/condition.ts'
 import { ownText } from '../../../base/own-text.ts'
-import { defaultNamespace, type PortRule } from '../../../base/rules/namespace.ts'
+import { defaultNamespace, type PortRule } from '../../../domain/namespace.ts'
 import type { Stop } from '../../../base/stop.ts'
 
 /** What an application's bootstrap file says about it. */

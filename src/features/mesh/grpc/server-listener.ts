@@ -1,6 +1,6 @@
 /** The listener of a gRPC server that is a native service: mutual TLS, and its intentions as access rules. */
 import { isIP } from 'node:net'
-import { parseAddress, type Address } from '../../../base/net/address.ts'
+import { parseAddress, type Address } from '../../../base/address.ts'
 import type { IntentionPermission } from '../entries/kinds/service-intentions.ts'
 import { extension, regex, resource, socketAddress } from '../envoy/json.ts'
 import { requestRules, urlPath, type Matchers } from '../envoy/rbac.ts'

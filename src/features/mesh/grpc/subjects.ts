@@ -1,7 +1,7 @@
 /** Resolves a listener name to a channel or a server, and watches it. */
 import type { Cancellation } from '../../../base/cancellation.ts'
 import type { Clock } from '../../../base/clock.ts'
-import type { PortRule } from '../../../base/rules/namespace.ts'
+import type { PortRule } from '../../../domain/namespace.ts'
 import { serviceProxy } from '../../../records/proxy.ts'
 import { serviceNameProblem } from '../ca/records.ts'
 import { lossProblem } from '../watch/datacenter-loss.ts'

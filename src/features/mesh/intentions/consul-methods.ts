@@ -1,6 +1,6 @@
 /** The intention methods that Consul agents call. */
-import { Malformed } from '../../../base/msgpack/malformed.ts'
-import { fieldsOf, listOf, textOf, type Fields, type Value } from '../../../base/msgpack/value.ts'
+import { Malformed } from '../../../formats/msgpack/malformed.ts'
+import { fieldsOf, listOf, textOf, type Fields, type Value } from '../../../formats/msgpack/value.ts'
 import {
   pathOf,
   put,

@@ -1,5 +1,5 @@
 /** Decides whether one service may call another. Every proxy must reach the same decision. Pure. */
-import { compilePattern, wholeMatcher } from '../../../base/pattern.ts'
+import { compilePattern, wholeMatcher } from '../../../formats/pattern.ts'
 import { foldCase } from '../../../state/topics.ts'
 import type {
   HttpPermission,

@@ -1,5 +1,5 @@
 /** Before 1.9, Consul stored each intention as a record of its own. */
-import { plain, type Fields } from '../../../base/msgpack/value.ts'
+import { plain, type Fields } from '../../../formats/msgpack/value.ts'
 import type { ConversionTools } from '../../../state/schema/table.ts'
 import { foldCase } from '../../../state/topics.ts'
 import type { ConfigEntry } from '../entries/entry.ts'

@@ -7,7 +7,7 @@ import { read, type RegistryContext } from '../../../api/reading/registry-contex
 import { visibleToAll, type Visibility } from '../../../api/reading/visibility.ts'
 import { errorReply } from '../../../api/replies.ts'
 import { failure } from '../../../base/failure.ts'
-import { isUuid } from '../../../base/rules/uuid.ts'
+import { isUuid } from '../../../domain/uuid.ts'
 import { fairSemaphore, forEachInSteps } from '../../../base/steps.ts'
 import { encodeJson, encodeRows } from '../../../consul-json/encode.ts'
 import type { Authorizer, Permission } from '../../../ports/access.ts'

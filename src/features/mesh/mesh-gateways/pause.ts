@@ -1,5 +1,5 @@
 /** Enables mesh gateway modes if that affects no traffic, and otherwise shows operators how to enable them. */
-import type { Condition } from '../../../base/condition.ts'
+import type { Condition } from '../../../domain/condition.ts'
 import { forEachInSteps, runSteps } from '../../../base/steps.ts'
 import type { Registry } from '../../../ports/registry.ts'
 import type { LeaderTask } from '../../../server/leader/task-loop.ts'

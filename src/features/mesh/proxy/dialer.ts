@@ -1,7 +1,7 @@
 /** Opens mutual TLS connections to instances, and verifies the peer's identity. */
-import { dial } from '../../../base/dial/connect.ts'
+import { dial } from '../../../net/dial/connect.ts'
 import type { SecureContext } from 'node:tls'
-import { connectTls, createTlsContext } from '../../../base/tls/sockets.ts'
+import { connectTls, createTlsContext } from '../../../net/tls/sockets.ts'
 import type { Endpoint } from '../watch/proxy-state.ts'
 import type { Choice } from './balancer.ts'
 import type { UpstreamPlan } from './plan.ts'

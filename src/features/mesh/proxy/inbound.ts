@@ -1,8 +1,8 @@
 /** Connections from other services: mutual TLS, intentions, and then the local service. */
 import type { Socket } from 'node:net'
-import { dial } from '../../../base/dial/connect.ts'
+import { dial } from '../../../net/dial/connect.ts'
 import type { Server, TLSSocket } from 'node:tls'
-import { createTlsServer } from '../../../base/tls/sockets.ts'
+import { createTlsServer } from '../../../net/tls/sockets.ts'
 import { decideConnection } from '../intentions/decision.ts'
 import type { SidecarState } from '../watch/proxy-state.ts'
 import { formatSocket, type InboundPlan } from './plan.ts'

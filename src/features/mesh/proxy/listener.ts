@@ -1,7 +1,7 @@
 /** A port or Unix socket that the proxy keeps open. */
 import { chmodSync, lstatSync, rmSync } from 'node:fs'
 import { createServer, type Server, type Socket } from 'node:net'
-import { connectAddress } from '../../../base/dial/connect.ts'
+import { connectAddress } from '../../../net/dial/connect.ts'
 import { Cancellation } from '../../../base/cancellation.ts'
 import type { Logger } from '../../../base/logger.ts'
 import { pause } from '../../../base/pause.ts'

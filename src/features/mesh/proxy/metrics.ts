@@ -1,5 +1,5 @@
 /** Metrics of the built-in proxy, in the format of Prometheus. */
-import { promHeading, promSample } from '../../../base/prometheus.ts'
+import { promHeading, promSample } from '../../../formats/prometheus.ts'
 import { isReallyHealthy } from '../watch/endpoints.ts'
 import type { SidecarState } from '../watch/proxy-state.ts'
 import { formatSocket, type UpstreamPlan } from './plan.ts'

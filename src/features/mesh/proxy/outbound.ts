@@ -1,6 +1,6 @@
 /** Connections from the local service to one upstream. */
 import type { Socket } from 'node:net'
-import { formatAddress } from '../../../base/net/address.ts'
+import { formatAddress } from '../../../base/address.ts'
 import { Balancer } from './balancer.ts'
 import type { Dialer } from './dialer.ts'
 import type { UpstreamPlan } from './plan.ts'

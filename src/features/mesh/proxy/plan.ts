@@ -1,5 +1,5 @@
 /** What the built-in proxy does for a state, and what it cannot do. Pure. */
-import { formatAddress, parseAddress, type Address } from '../../../base/net/address.ts'
+import { formatAddress, parseAddress, type Address } from '../../../base/address.ts'
 import type { ServiceProxy, Upstream } from '../../../records/proxy.ts'
 import { isObject } from '../../../records/types.ts'
 import type { ChainTarget } from '../chain/chain.ts'

@@ -1,7 +1,7 @@
 /** `Expose.Checks`: assigns each of a service's HTTP and gRPC checks a port on its proxy, and redirects the check there. */
 import type { HeldCheck } from '../../../agent/local/checks/held-check.ts'
 import type { Redirect } from '../../../agent/local/service-table.ts'
-import { formatAddress, parseAddress } from '../../../base/net/address.ts'
+import { formatAddress, parseAddress } from '../../../base/address.ts'
 import type { PortRange } from '../../../config/converters.ts'
 import { loopback } from '../../../consul-json/proxy-rules.ts'
 import type { CheckAction } from '../../../ports/local-services.ts'

@@ -1,7 +1,7 @@
 /** The last defaults of each proxy, for a restart without servers. */
 import { join } from 'node:path'
 import { RecordFolder } from '../../../agent/local/files/record-folder.ts'
-import { fileWrites } from '../../../base/files/write-queue.ts'
+import { fileWrites } from '../../../system/files/write-queue.ts'
 import type { Logger } from '../../../base/logger.ts'
 import { membersOf, text } from '../../../records/decode.ts'
 import { resolvedDefaults, type ResolvedDefaults } from '../chain/defaults.ts'

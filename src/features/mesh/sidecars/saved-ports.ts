@@ -5,7 +5,7 @@
 import { join } from 'node:path'
 import { RecordFolder } from '../../../agent/local/files/record-folder.ts'
 import type { LocalServices } from '../../../agent/local/local-services.ts'
-import { fileWrites } from '../../../base/files/write-queue.ts'
+import { fileWrites } from '../../../system/files/write-queue.ts'
 import type { Logger } from '../../../base/logger.ts'
 import { membersOf, text } from '../../../records/decode.ts'
 

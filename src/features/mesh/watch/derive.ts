@@ -1,7 +1,7 @@
 /** Computes a value from replicas, and recomputes it whenever one of them changes. */
 import { TurnQueue } from '../../../base/steps.ts'
 import type { Stop } from '../../../base/stop.ts'
-import { processLocal } from '../../../base/system/process-local.ts'
+import { processLocal } from '../../../base/process-local.ts'
 import type { SharedReplicas } from '../../../follow/shared-replicas.ts'
 import { answerOf, replicaQueryOf, type Answer, type Query } from './answers.ts'
 import type { LostDatacenters } from './lost-datacenters.ts'

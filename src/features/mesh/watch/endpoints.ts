@@ -1,7 +1,7 @@
 /** Turns rows of `/v1/health/` and of prepared queries into endpoints. */
-import { plainHost } from '../../../base/net/ip.ts'
+import { plainHost } from '../../../base/ip.ts'
 import { compareText } from '../../../base/order.ts'
-import { realStatus } from '../../../base/rules/protected-status.ts'
+import { realStatus } from '../../../domain/protected-status.ts'
 import {
   candidateOf,
   chosenCandidateOf,
@@ -9,7 +9,7 @@ import {
   trafficWeights,
   worstStatus,
   type Health,
-} from '../../../base/rules/traffic.ts'
+} from '../../../domain/traffic.ts'
 import type { Endpoint, TargetState } from './proxy-state.ts'
 
 export interface HealthRow {

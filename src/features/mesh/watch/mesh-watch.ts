@@ -1,6 +1,6 @@
 /** Watches everything that proxies need, over the HTTP API. */
 import type { Logger } from '../../../base/logger.ts'
-import { processLocal } from '../../../base/system/process-local.ts'
+import { processLocal } from '../../../base/process-local.ts'
 import { createFollow, type FollowParts } from '../../../follow/follow.ts'
 import { SharedReplicas } from '../../../follow/shared-replicas.ts'
 import { parseServiceUri } from '../names.ts'

@@ -178,7 +178,7 @@ export interface Endpoint {
   /** The service's IP address or hostname, or else the node's. Across datacenters, the WAN address. */
   readonly address: string
   readonly port: number
-  /** The endpoint receives traffic when its target does. See `base/rules/traffic.ts`. */
+  /** The endpoint receives traffic when its target does. See `domain/traffic.ts`. */
   readonly isHealthy: boolean
   /** The endpoint receives traffic only because of protection, so a failover to healthy instances takes priority. */
   readonly isKept?: true

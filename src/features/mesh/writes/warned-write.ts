@@ -2,7 +2,7 @@
 import type { Rights } from '../../../api/rights.ts'
 import type { Logger } from '../../../base/logger.ts'
 import { runSteps, type Steps } from '../../../base/steps.ts'
-import { warningsHeaders } from '../../../base/warnings-header.ts'
+import { warningsHeaders } from '../../../domain/warnings-header.ts'
 import type { ApiReply } from '../../../ports/request.ts'
 import { activeRootOf, authorityIn } from '../ca/authority.ts'
 import type { Entries, EntryData, EntryId } from '../entries/entry.ts'

@@ -1,5 +1,5 @@
 /** The xDS server for Envoy and gRPC. */
-import type { Condition } from '../../../base/condition.ts'
+import type { Condition } from '../../../domain/condition.ts'
 import { settingsOf } from '../../../config/feature-settings.ts'
 import type { ConditionSource } from '../../../ports/conditions.ts'
 import type { AgentSelf } from '../../../ports/self.ts'

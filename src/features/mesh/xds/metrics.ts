@@ -1,5 +1,5 @@
 /** The metrics of the xDS server and its proxies. */
-import type { MetricTable } from '../../../base/metrics.ts'
+import type { MetricTable } from '../../../domain/metrics.ts'
 
 export const xdsMetrics = {
   'xds.server.streams': { kind: 'gauge', help: 'Open xDS streams of Envoy and gRPC' },
@@ -28,7 +28,7 @@ export const xdsMetrics = {
   'mesh.proxies.disconnected': { kind: 'gauge', help: 'Proxies that are registered but no longer connected' },
 } as const satisfies MetricTable
 
-declare module '../../../base/metrics.ts' {
+declare module '../../../domain/metrics.ts' {
   interface MetricTables {
     readonly xds: typeof xdsMetrics
   }

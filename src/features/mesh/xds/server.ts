@@ -1,9 +1,9 @@
 /** The gRPC service `AggregatedDiscoveryService`. */
 import type { Socket } from 'node:net'
 import { Server, status, type ServerDuplexStream } from '@grpc/grpc-js'
-import { plainServer } from '../../../base/tls/grpc.ts'
-import { isTlsSocket } from '../../../base/tls/sockets.ts'
-import { memory, memoryLimitBytes } from '../../../base/system/memory.ts'
+import { plainServer } from '../../../net/tls/grpc.ts'
+import { isTlsSocket } from '../../../net/tls/sockets.ts'
+import { memory, memoryLimitBytes } from '../../../system/memory.ts'
 import { tokenHeader } from '../../../api/rights.ts'
 import { relay } from '../../../consul-rpc/relay.ts'
 import { findIntake, withIntake, type Intake } from '../../../rpc/incoming/intake.ts'

@@ -1,6 +1,6 @@
 /** The gRPC ports. An invalid value is an error, but a port that lacks an address or a certificate only stays closed. */
-import { formatAddress } from '../../../base/net/address.ts'
-import { isLoopback } from '../../../base/dial/loopback.ts'
+import { formatAddress } from '../../../base/address.ts'
+import { isLoopback } from '../../../net/dial/loopback.ts'
 import { isSocket, readAddresses, noteListenerGaps } from '../../../config/addresses.ts'
 import type { AgentConfig } from '../../../config/config.ts'
 import { needsToken } from '../../../config/exposure.ts'

@@ -1,7 +1,7 @@
 /** Performs the TLS handshakes on `ports.grpc_tls`, using the current certificate. */
 import type { Socket } from 'node:net'
 import type { Server } from 'node:tls'
-import { createTlsServer } from '../../../base/tls/sockets.ts'
+import { createTlsServer } from '../../../net/tls/sockets.ts'
 import type { TlsSettings, TlsSource } from '../../../ports/tls.ts'
 import { causeOf, clientOf, type Refusals } from '../../../rpc/refusals.ts'
 import { contextOptions } from '../../../rpc/tls-options.ts'

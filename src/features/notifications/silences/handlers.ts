@@ -13,7 +13,7 @@ import {
 import { withWarnings } from '../../../api/replies.ts'
 import { formatDurationMs } from '../../../base/duration.ts'
 import { badRequest } from '../../../base/failure.ts'
-import { namespaceFault } from '../../../base/rules/namespace.ts'
+import { namespaceFault } from '../../../domain/namespace.ts'
 import { filterInSteps } from '../../../base/steps.ts'
 import { encodeRows } from '../../../consul-json/encode.ts'
 import type { Registry } from '../../../ports/registry.ts'

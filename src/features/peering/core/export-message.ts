@@ -1,8 +1,8 @@
 /** Builds the message with the instances of one exported service. Pure. */
 import { failingWithdrawn } from '../../../api/reading/withdrawn-instances.ts'
 import { ownBytes } from '../../../base/own-bytes.ts'
-import { weightCheckId } from '../../../base/rules/check-ids.ts'
-import { worstStatus } from '../../../base/rules/traffic.ts'
+import { weightCheckId } from '../../../domain/check-ids.ts'
+import { worstStatus } from '../../../domain/traffic.ts'
 import type { Steps } from '../../../base/steps.ts'
 import { nodeJson } from '../../../consul-json/node.ts'
 import { serviceJson } from '../../../consul-json/service.ts'

@@ -1,6 +1,6 @@
 /** Fits the difference of one service into the quota, and orders its writes. Pure. */
 import type { Steps } from '../../../base/steps.ts'
-import { formatBytes } from '../../../base/syntax/bytes.ts'
+import { formatBytes } from '../../../formats/bytes.ts'
 import { recordBytes } from '../../../state/usage/footprint.ts'
 import { importKey, type ImportData } from '../state/imports.ts'
 import { differsOnlyInStatus, type Replacement, type ServiceDiff } from './import-diff.ts'

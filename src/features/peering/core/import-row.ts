@@ -1,7 +1,7 @@
 /** Turns one instance of a peer into a row, or tells why it is skipped. Pure. */
-import { weightCheckId } from '../../../base/rules/check-ids.ts'
-import { mayBeWithdrawn, worstStatus } from '../../../base/rules/traffic.ts'
-import { formatBytes } from '../../../base/syntax/bytes.ts'
+import { weightCheckId } from '../../../domain/check-ids.ts'
+import { mayBeWithdrawn, worstStatus } from '../../../domain/traffic.ts'
+import { formatBytes } from '../../../formats/bytes.ts'
 import { readNode } from '../../../consul-json/node.ts'
 import { readService } from '../../../consul-json/service.ts'
 import { subjectOf } from '../../../dns/answer/subject.ts'

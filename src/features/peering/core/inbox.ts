@@ -3,7 +3,7 @@
  * stay after they are stored: a peer never repeats one, and a restore or a full quota may lose the write. Pure.
  */
 import { ownBytes } from '../../../base/own-bytes.ts'
-import { formatBytes, MiB } from '../../../base/syntax/bytes.ts'
+import { formatBytes, MiB } from '../../../formats/bytes.ts'
 import { foldCase } from '../../../state/topics.ts'
 import { hasOnlyProxies } from '../protocol/messages.ts'
 import { PeerError } from '../protocol/peer-error.ts'

@@ -1,7 +1,7 @@
 /** What one stream has sent of one service, what the peer has answered, and so what it must get next. Pure. */
 import { counted } from '../../../base/counted.ts'
 import type { Steps } from '../../../base/steps.ts'
-import { formatBytes } from '../../../base/syntax/bytes.ts'
+import { formatBytes } from '../../../formats/bytes.ts'
 import type { ServiceInstance } from '../../../state/records.ts'
 import { messageBytesMax } from '../protocol/channel.ts'
 import { excerpt } from '../protocol/peer-error.ts'

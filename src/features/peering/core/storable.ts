@@ -1,5 +1,5 @@
 /** Reduces instances to what Consul can store. It rejects a whole service for one that it cannot. Pure. */
-import { metadataFault, metadataPairsMax, metadataValueLengthMax } from '../../../base/rules/metadata.ts'
+import { metadataFault, metadataPairsMax, metadataValueLengthMax } from '../../../domain/metadata.ts'
 import type { Steps } from '../../../base/steps.ts'
 import type { ServiceInstance } from '../../../state/records.ts'
 import { excerpt } from '../protocol/peer-error.ts'

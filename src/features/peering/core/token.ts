@@ -1,7 +1,7 @@
 /** A peering token: where the acceptor is, how to recognise it, and a secret that works once. Pure. */
 import { X509Certificate } from 'node:crypto'
 import { failure } from '../../../base/failure.ts'
-import { parseAddress } from '../../../base/net/address.ts'
+import { parseAddress } from '../../../base/address.ts'
 import { decodeBody } from '../../../records/decode.ts'
 import { field, record, within } from '../../../records/record.ts'
 import { text, texts, type TypeOf } from '../../../records/types.ts'

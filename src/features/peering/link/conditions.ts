@@ -1,5 +1,5 @@
 /** What is wrong with the peerings of one namespace. Only the leader knows. */
-import type { Condition } from '../../../base/condition.ts'
+import type { Condition } from '../../../domain/condition.ts'
 import type { Registry } from '../../../ports/registry.ts'
 import { isOrphan } from '../core/status.ts'
 import { excerpt } from '../protocol/peer-error.ts'

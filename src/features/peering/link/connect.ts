@@ -1,8 +1,8 @@
 /** Opens one call to a server of a peer. */
 import type { Cancellation } from '../../../base/cancellation.ts'
 import type { Clock } from '../../../base/clock.ts'
-import { dial } from '../../../base/dial/connect.ts'
-import { parseAddress, type Address } from '../../../base/net/address.ts'
+import { dial } from '../../../net/dial/connect.ts'
+import { parseAddress, type Address } from '../../../base/address.ts'
 import { Channel } from '../protocol/channel.ts'
 import { PeerError } from '../protocol/peer-error.ts'
 import { openCall } from '../transport/grpc.ts'

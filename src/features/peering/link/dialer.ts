@@ -1,6 +1,6 @@
 /** Keeps one link connected. In each round, it dials the servers of the peer in turn, until one of them leads. */
 import type { Clock } from '../../../base/clock.ts'
-import type { Lookup } from '../../../base/dial/lookup.ts'
+import type { Lookup } from '../../../net/dial/lookup.ts'
 import { pause } from '../../../base/pause.ts'
 import type { Registry } from '../../../ports/registry.ts'
 import { explainFailures } from '../core/remedies.ts'

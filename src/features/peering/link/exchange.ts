@@ -1,7 +1,7 @@
 /** Spends a token for the secret of the stream. */
 import { Cancellation } from '../../../base/cancellation.ts'
 import type { Clock } from '../../../base/clock.ts'
-import { lookup as lookupName, type Lookup } from '../../../base/dial/lookup.ts'
+import { lookup as lookupName, type Lookup } from '../../../net/dial/lookup.ts'
 import { failure } from '../../../base/failure.ts'
 import { pause } from '../../../base/pause.ts'
 import { withTimeout } from '../../../base/timeout.ts'

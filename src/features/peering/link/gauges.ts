@@ -1,5 +1,5 @@
 /** Reports the gauges of `metrics.ts` for the peerings of all namespaces. */
-import type { LabelledValue, Metrics } from '../../../base/metrics.ts'
+import type { LabelledValue, Metrics } from '../../../domain/metrics.ts'
 import type { Peering } from '../state/peerings.ts'
 import type { PeeringStore } from './store.ts'
 

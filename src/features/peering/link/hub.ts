@@ -1,9 +1,9 @@
 /** What the namespaces of a server share: the settings, the port, and the limit on peerings. */
 import { publishTag } from '../../../agent/membership/tags.ts'
 import type { Clock } from '../../../base/clock.ts'
-import type { Condition } from '../../../base/condition.ts'
+import type { Condition } from '../../../domain/condition.ts'
 import { badRequest } from '../../../base/failure.ts'
-import { formatAddress, parseAddress, type Address } from '../../../base/net/address.ts'
+import { formatAddress, parseAddress, type Address } from '../../../base/address.ts'
 import type { Stop } from '../../../base/stop.ts'
 import type { GossipPool } from '../../../gossip/index.ts'
 import type { Namespaces } from '../../../ports/namespaces.ts'

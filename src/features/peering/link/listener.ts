@@ -1,8 +1,8 @@
 /** The port for peers. Until a caller has presented a secret, it is a stranger, and may use little for a short time. */
 import { createServer, type Server, type Socket } from 'node:net'
 import type { Clock } from '../../../base/clock.ts'
-import type { Condition } from '../../../base/condition.ts'
-import { formatAddress, type Address } from '../../../base/net/address.ts'
+import type { Condition } from '../../../domain/condition.ts'
+import { formatAddress, type Address } from '../../../base/address.ts'
 import { TurnQueue } from '../../../base/steps.ts'
 import type { Stop } from '../../../base/stop.ts'
 

@@ -1,8 +1,8 @@
 /** One host name may stand for several servers of a peer. */
 import { isIP } from 'node:net'
 import type { Clock } from '../../../base/clock.ts'
-import type { Lookup } from '../../../base/dial/lookup.ts'
-import { formatAddress, parseAddress, type Address } from '../../../base/net/address.ts'
+import type { Lookup } from '../../../net/dial/lookup.ts'
+import { formatAddress, parseAddress, type Address } from '../../../base/address.ts'
 import { withTimeout } from '../../../base/timeout.ts'
 import { addressesMax } from '../core/token.ts'
 

@@ -1,5 +1,5 @@
 /** Two peered namespaces of one datacenter. Each sees the other's record, so they need no stream to learn of its end. */
-import { defaultNamespace } from '../../../base/rules/namespace.ts'
+import { defaultNamespace } from '../../../domain/namespace.ts'
 import { statesOf, type Namespaces } from '../../../ports/namespaces.ts'
 import { isAgentsNode, isExternalNode } from '../../../state/catalog/agent-nodes.ts'
 import { hasOwnStore, namespaceTable } from '../../../state/namespaces/table.ts'

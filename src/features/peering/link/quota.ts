@@ -1,5 +1,5 @@
 /** The room for the imports of one namespace. */
-import { defaultNamespace } from '../../../base/rules/namespace.ts'
+import { defaultNamespace } from '../../../domain/namespace.ts'
 import type { Namespaces } from '../../../ports/namespaces.ts'
 import type { Registry } from '../../../ports/registry.ts'
 import type { Usage } from '../core/import-plan.ts'

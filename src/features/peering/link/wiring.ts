@@ -1,6 +1,6 @@
 /** Puts the parts of this directory together. Nothing else here sees the ports of the server. */
-import { lookup } from '../../../base/dial/lookup.ts'
-import { isAnyAddress } from '../../../base/net/address.ts'
+import { lookup } from '../../../net/dial/lookup.ts'
+import { isAnyAddress } from '../../../base/address.ts'
 import { settingsOf } from '../../../config/feature-settings.ts'
 import { Refusals } from '../../../rpc/refusals.ts'
 import type { ServerPorts } from '../../feature.ts'

@@ -1,6 +1,6 @@
 /** Reads and writes the messages of one gRPC call. Each has a prefix of five bytes, with its length. */
 import type { Duplex } from 'node:stream'
-import { formatBytes, MiB } from '../../../base/syntax/bytes.ts'
+import { formatBytes, MiB } from '../../../formats/bytes.ts'
 import { errorOf, PeerError, type CallStatus } from './peer-error.ts'
 
 /** The most that Consul accepts as a dialer. */

@@ -1,6 +1,6 @@
 /** Why a call to or from a peer has failed. Pure. */
 import { ownText } from '../../../base/own-text.ts'
-import { printable } from '../../../base/syntax/printable.ts'
+import { printable } from '../../../formats/printable.ts'
 
 /** From the least to the most telling. Of several servers, the one with the most telling failure explains a link. */
 export const causes = [

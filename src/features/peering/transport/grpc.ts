@@ -12,9 +12,9 @@ import {
 import type { Socket } from 'node:net'
 import { unescape } from 'node:querystring'
 import type { TLSSocket } from 'node:tls'
-import { MiB } from '../../../base/syntax/bytes.ts'
-import { http2Over } from '../../../base/tls/http2.ts'
-import { connectTls, createTlsContext, createTlsServer } from '../../../base/tls/sockets.ts'
+import { MiB } from '../../../formats/bytes.ts'
+import { http2Over } from '../../../net/tls/http2.ts'
+import { connectTls, createTlsContext, createTlsServer } from '../../../net/tls/sockets.ts'
 import { excerpt, PeerError, type CallStatus } from '../protocol/peer-error.ts'
 import type { AcceptCall, CallHandler, OpenCall } from './transport.ts'
 

@@ -1,6 +1,6 @@
 import type { Logger } from '../../../base/logger.ts'
 import type { Loss } from '../../core/types.ts'
-import type { Condition } from '../../../base/condition.ts'
+import type { Condition } from '../../../domain/condition.ts'
 import type { ConditionCode as Code } from '../types.ts'
 
 const endings: Readonly<Record<Code, string>> = {

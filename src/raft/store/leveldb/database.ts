@@ -2,7 +2,7 @@
 import { chmod, mkdir, readdir, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import type { Level } from 'level'
-import { noteNativeFiles } from '../../../base/system/child-process.ts'
+import { noteNativeFiles } from '../../../system/child-process.ts'
 import { damaged } from '../log-errors.ts'
 import { findJournalDamage } from './journal.ts'
 import { libraryFolders } from './library-folders.ts'

@@ -1,4 +1,4 @@
-import { processLocal } from '../../../base/system/process-local.ts'
+import { processLocal } from '../../../base/process-local.ts'
 
 /**
  * The data directories of this process. The single executable must write LevelDB's native library to a file to load it.

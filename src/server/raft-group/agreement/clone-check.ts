@@ -3,7 +3,7 @@
  * from its old data forever.
  */
 import type { Clock } from '../../../base/clock.ts'
-import type { Condition } from '../../../base/condition.ts'
+import type { Condition } from '../../../domain/condition.ts'
 import { poll } from '../../../base/poll.ts'
 import type { Stop } from '../../../base/stop.ts'
 import type { RaftServer } from '../../../raft/index.ts'

@@ -1,7 +1,7 @@
 /** A copy of a single server is its own leader, and nobody can tell which of the two is the original. Both keep serving, and report it. */
 import type { ServerDirectory } from '../../../agent/membership/server-directory.ts'
 import type { Clock } from '../../../base/clock.ts'
-import type { Condition } from '../../../base/condition.ts'
+import type { Condition } from '../../../domain/condition.ts'
 import { poll } from '../../../base/poll.ts'
 import { stopAll, type Stop } from '../../../base/stop.ts'
 import type { RaftServer, Server } from '../../../raft/index.ts'

@@ -2,8 +2,8 @@
 import { readdirSync } from 'node:fs'
 import { copyFile, link, mkdir, open, readdir, rename, rm } from 'node:fs/promises'
 import { basename, join } from 'node:path'
-import type { Condition } from '../../../base/condition.ts'
-import { replaceFile, syncFolder } from '../../../base/files/replace-file.ts'
+import type { Condition } from '../../../domain/condition.ts'
+import { replaceFile, syncFolder } from '../../../system/files/replace-file.ts'
 
 const partialName = '.partial'
 

@@ -1,5 +1,5 @@
 /** Records the state hash at some recent indexes, because busy servers are never at the same index. */
-import { floorLevel } from '../../../base/format-level.ts'
+import { floorLevel } from '../../../domain/format-level.ts'
 import type { LogIndex, StateMachine } from '../../../raft/index.ts'
 import { type StateStore } from '../../../state/index.ts'
 import type { Sample } from './peers.ts'

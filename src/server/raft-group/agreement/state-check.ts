@@ -2,7 +2,7 @@
 import type { ServerDirectory } from '../../../agent/membership/server-directory.ts'
 import { exponentialBackoff } from '../../../base/backoff.ts'
 import type { Clock } from '../../../base/clock.ts'
-import type { Condition } from '../../../base/condition.ts'
+import type { Condition } from '../../../domain/condition.ts'
 import { poll } from '../../../base/poll.ts'
 import type { Stop } from '../../../base/stop.ts'
 import type { RaftServer, ServerId } from '../../../raft/index.ts'

@@ -1,7 +1,7 @@
 /** A server that starts with data never begins to yield. The file `yielded` lets it go on after a restart. */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { replaceFile } from '../../../base/files/replace-file.ts'
+import { replaceFile } from '../../../system/files/replace-file.ts'
 import type { Logger } from '../../../base/logger.ts'
 import type { NamedServer } from './peers.ts'
 

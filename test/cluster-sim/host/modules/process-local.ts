@@ -1,4 +1,4 @@
-/** `src/base/system/process-local.ts` for modules that all simulated processes share. */
+/** `src/base/process-local.ts` for modules that all simulated processes share. */
 import { current } from '../kernel/kernel.ts'
 
 type Method = (...given: unknown[]) => unknown

@@ -1,7 +1,7 @@
 /** `lookup` of `node:dns`, which calls getaddrinfo in the thread pool, and the ways around that pool. */
 import type { LookupAddress, LookupOptions } from 'node:dns'
 import { isIP } from 'node:net'
-import type { ResolverProcess } from '../../../../src/base/dial/resolver-process.ts'
+import type { ResolverProcess } from '../../../../src/net/dial/resolver-process.ts'
 import { current, kernel } from '../kernel/kernel.ts'
 import { loopback } from './address.ts'
 

@@ -6,7 +6,7 @@ import { createSecureContext, tlsError, verifyChain, type SecureContext } from '
 import { chainOf, TLSSocket, type Flight } from './socket.ts'
 
 export class Server extends EventEmitter {
-  /** For `src/base/node-internals/tls-server.ts`. Here every trusted certificate ends a chain. */
+  /** For `src/system/node-internals/tls-server.ts`. Here every trusted certificate ends a chain. */
   readonly _sharedCreds = { context: { setAllowPartialTrustChain(): void {} } }
   readonly #options: TlsOptions
   #context: SecureContext

@@ -9,7 +9,7 @@ import { authorityIn } from '../../../../src/features/mesh/ca/authority.ts'
 import { proofOf } from '../../../../src/features/mesh/ca/proof.ts'
 import { configurationTable } from '../../../../src/features/mesh/ca/tables.ts'
 import { VaultClient } from '../../../../src/features/mesh/ca/vault/client.ts'
-import { aServer } from '../../../base/http/servers.ts'
+import { aServer } from '../../../net/http/servers.ts'
 import { HastyClock } from '../../acl/surroundings.ts'
 import {
   checkedVaultConfig,

@@ -1,6 +1,6 @@
 /** `NAME.virtual.consul` beside namespaces and peers. */
 import { expect, test } from 'vitest'
-import { fixedPort, type PortRule } from '../../../../src/base/rules/namespace.ts'
+import { fixedPort, type PortRule } from '../../../../src/domain/namespace.ts'
 import { namespacedDns } from '../../../namespaces/dns/world.ts'
 import { imported, peersIn } from '../../peering/reads/imports.ts'
 import { register, sidecarOf } from './world.ts'

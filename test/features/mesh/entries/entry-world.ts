@@ -1,6 +1,6 @@
 import { expect } from 'vitest'
 import type { AccessControl } from '../../../../src/api/rights.ts'
-import { floorLevel } from '../../../../src/base/format-level.ts'
+import { floorLevel } from '../../../../src/domain/format-level.ts'
 import { entryJson, entryLabel } from '../../../../src/features/mesh/entries/entry.ts'
 import { entryTable } from '../../../../src/features/mesh/entries/table.ts'
 import type { StateReader } from '../../../../src/state/index.ts'

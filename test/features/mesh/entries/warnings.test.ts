@@ -1,6 +1,6 @@
 /** What a write finds that a proxy or the authority would meet later. */
 import { expect, test } from 'vitest'
-import { warningsHeader, warningsHeaders, warningsIn } from '../../../../src/base/warnings-header.ts'
+import { warningsHeader, warningsHeaders, warningsIn } from '../../../../src/domain/warnings-header.ts'
 import { changeEntries } from '../../../../src/features/mesh/writes/apply.ts'
 import { decodeEntry } from '../../../../src/features/mesh/entries/decode.ts'
 import { UnusableEntries } from '../../../../src/features/mesh/config-api/unusable.ts'

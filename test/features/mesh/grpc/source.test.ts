@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { Cancellation } from '../../../../src/base/cancellation.ts'
 import { silentLogger } from '../../../../src/base/logger.ts'
-import { openPort, type PortRule } from '../../../../src/base/rules/namespace.ts'
+import { openPort, type PortRule } from '../../../../src/domain/namespace.ts'
 import { serverListenerPrefix } from '../../../../src/features/mesh/grpc/bootstrap.ts'
 import { refreshMs } from '../../../../src/features/mesh/grpc/host-names.ts'
 import { RefusedChannels, rememberedMs } from '../../../../src/features/mesh/grpc/namespace-guard.ts'

@@ -2,7 +2,7 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { bindFeatureRoutes } from '../../../../src/api/routing/route.ts'
-import { silentMetrics } from '../../../../src/base/metrics.ts'
+import { silentMetrics } from '../../../../src/domain/metrics.ts'
 import { cacheRoutes } from '../../../../src/features/cache/routes.ts'
 import { Publisher } from '../../../../src/features/cache/server/publisher.ts'
 import { decidingIntention } from '../../../../src/features/mesh/intentions/decision.ts'

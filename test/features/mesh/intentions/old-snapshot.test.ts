@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { Conversion, type Omission } from '../../../../src/archive/consul/index.ts'
-import { encodeValues, valueOfUnixMs } from '../../../../src/base/msgpack/value.ts'
+import { encodeValues, valueOfUnixMs } from '../../../../src/formats/msgpack/value.ts'
 import { consulForm } from '../../../../src/features/mesh/config-api/consul/snapshot.ts'
 import { entriesOf } from '../../../../src/features/mesh/entries/table.ts'
 import { findById } from '../../../../src/features/mesh/intentions/sources.ts'

@@ -1,8 +1,8 @@
 /** What servers say about mesh gateways, and when the modes are on. */
 import { expect, test } from 'vitest'
 import { Cancellation } from '../../../../src/base/cancellation.ts'
-import { firstLevel, floorLevel } from '../../../../src/base/format-level.ts'
-import { warningsHeader, warningsIn } from '../../../../src/base/warnings-header.ts'
+import { firstLevel, floorLevel } from '../../../../src/domain/format-level.ts'
+import { warningsHeader, warningsIn } from '../../../../src/domain/warnings-header.ts'
 import { decodeEntry } from '../../../../src/features/mesh/entries/decode.ts'
 import { areModesOn } from '../../../../src/features/mesh/entries/gateway-modes.ts'
 import { endUnneededPause, pauseConditions } from '../../../../src/features/mesh/mesh-gateways/pause.ts'

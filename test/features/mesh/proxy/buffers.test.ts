@@ -5,7 +5,7 @@ import { Writable } from 'node:stream'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { blockBytes, BlockPool, BlockWriter } from '../../../../src/features/mesh/proxy/block-writer.ts'
-import { readShared } from '../../../../src/base/node-internals/shared-reads.ts'
+import { readShared } from '../../../../src/system/node-internals/shared-reads.ts'
 import { eventually } from '../../../support/eventually.ts'
 
 /** Like a socket, it looks at the bytes of a write only when that completes. */

@@ -1,8 +1,8 @@
 /** Proxies and native services in the catalog, and the permissions for them. */
 import { expect, test } from 'vitest'
 import { service as inConsul } from '../../../../src/archive/consul/catalog-records.ts'
-import { Reader } from '../../../../src/base/msgpack/reader.ts'
-import { encodeValues, readValue } from '../../../../src/base/msgpack/value.ts'
+import { Reader } from '../../../../src/formats/msgpack/reader.ts'
+import { encodeValues, readValue } from '../../../../src/formats/msgpack/value.ts'
 import { upgradeProxies } from '../../../../src/features/mesh/sidecars/server.ts'
 import { exactHeader } from '../../../../src/ports/route.ts'
 import type { ServiceRecord } from '../../../../src/state/index.ts'

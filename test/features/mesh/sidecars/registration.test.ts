@@ -1,6 +1,6 @@
 /** Sidecars, proxies, gateways and native services in the API of an agent. */
 import { beforeEach, expect, test } from 'vitest'
-import { warningsHeader, warningsIn } from '../../../../src/base/warnings-header.ts'
+import { warningsHeader, warningsIn } from '../../../../src/domain/warnings-header.ts'
 import type { ApiHandler } from '../../../../src/ports/request.ts'
 import { agentWorld } from '../../../support/agent-world.ts'
 import { ask } from '../../../support/api-world.ts'

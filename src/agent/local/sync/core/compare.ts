@@ -1,5 +1,5 @@
 /** Finds the changes that bring this node up to date in the catalog. Pure. */
-import type { Ending } from '../../../../base/rules/ending.ts'
+import type { Ending } from '../../../../domain/ending.ts'
 import type { CheckData, NodeData, ServiceData } from '../../../../state/records.ts'
 
 /** A node with its services and checks, as the agent or as the catalog has it. */

@@ -1,8 +1,8 @@
 /**
  * Changes that the catalog rejects because their token lacks a permission, or because its quota is exceeded.
  */
-import type { Condition } from '../../../../base/condition.ts'
-import { isOwnMaintenance, nodeMaintenanceId } from '../../../../base/rules/check-ids.ts'
+import type { Condition } from '../../../../domain/condition.ts'
+import { isOwnMaintenance, nodeMaintenanceId } from '../../../../domain/check-ids.ts'
 import type { CheckData } from '../../../../state/records.ts'
 import type { CatalogChange, NodeContents } from './compare.ts'
 import { namesOf } from './foreign-changes.ts'

@@ -3,8 +3,8 @@
  * is removed before the failure is published, it would appear to have stopped normally, and nobody would be
  * alerted. So the agent adds a failure that the servers have missed.
  */
-import { isMaintenanceId } from '../../../../base/rules/check-ids.ts'
-import { type Ending, endingOutputLengthMax } from '../../../../base/rules/ending.ts'
+import { isMaintenanceId } from '../../../../domain/check-ids.ts'
+import { type Ending, endingOutputLengthMax } from '../../../../domain/ending.ts'
 import { ownerOf } from '../../../../state/container-marks.ts'
 import type { CheckData, ServiceData } from '../../../../state/records.ts'
 import type { NodeContents } from './compare.ts'

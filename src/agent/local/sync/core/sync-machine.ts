@@ -1,4 +1,4 @@
-import type { Condition } from '../../../../base/condition.ts'
+import type { Condition } from '../../../../domain/condition.ts'
 import { invariant } from '../../../../base/invariant.ts'
 import type { Fields } from '../../../../base/logger.ts'
 import { shuffle } from '../../../../base/random.ts'

@@ -1,7 +1,7 @@
 /** The inputs, events and effects of the sync state machine. */
 import type { Fields } from '../../../../base/logger.ts'
 import type { Random } from '../../../../base/random.ts'
-import type { Ending } from '../../../../base/rules/ending.ts'
+import type { Ending } from '../../../../domain/ending.ts'
 import type { CheckData, NodeData, ServiceData } from '../../../../state/records.ts'
 import type { CatalogChange, NodeContents } from './compare.ts'
 import type { Inventory, InventoryResult, IssuedTicket, NodeStanding } from '../../../../ports/agent-sync.ts'

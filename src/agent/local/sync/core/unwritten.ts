@@ -4,9 +4,9 @@
  * The sync's known contents cannot tell that. They are emptied when a token is rejected, and lack the effect of
  * a write without a reply. So this keeps only what is certain, and in doubt takes an instance for listed and healthy.
  */
-import { isMaintenanceId } from '../../../../base/rules/check-ids.ts'
-import { shutdownReason } from '../../../../base/rules/maintenance.ts'
-import type { OutKind } from '../../../../base/rules/marks.ts'
+import { isMaintenanceId } from '../../../../domain/check-ids.ts'
+import { shutdownReason } from '../../../../domain/maintenance.ts'
+import type { OutKind } from '../../../../domain/marks.ts'
 import type { CheckData, ServiceData } from '../../../../state/records.ts'
 import type { CatalogChange, NodeContents } from './compare.ts'
 import type { Reading, Removal, SyncInputs } from './types.ts'

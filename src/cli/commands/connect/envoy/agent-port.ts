@@ -1,10 +1,10 @@
 /** Finds the gRPC port of the agent. */
-import { withoutLogin } from '../../../../base/net/without-login.ts'
-import { lookupOne } from '../../../../base/dial/lookup.ts'
+import { withoutLogin } from '../../../../net/without-login.ts'
+import { lookupOne } from '../../../../net/dial/lookup.ts'
 import { resolve } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { ApiResponse } from '../../../../api/client/client.ts'
-import { isAnyAddress, parseAddress, type Address } from '../../../../base/net/address.ts'
+import { isAnyAddress, parseAddress, type Address } from '../../../../base/address.ts'
 import { readAuthorities, UnusableFile } from '../../../../config/tls-files.ts'
 import type { AgentApi } from '../../../agent-api.ts'
 import { CliError } from '../../../cli-error.ts'

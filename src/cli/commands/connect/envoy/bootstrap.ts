@@ -1,5 +1,5 @@
 /** Envoy's bootstrap configuration: the agent's address, and settings that cannot come from xDS. */
-import type { Address } from '../../../../base/net/address.ts'
+import type { Address } from '../../../../base/address.ts'
 import { ads, duration, extension, socketAddress } from '../../../../features/mesh/envoy/json.ts'
 import { typeUrl, type EnvoyJson } from '../../../../features/mesh/envoy/resource.ts'
 import type { BootstrapConfig, SinkAddress } from './proxy-config.ts'

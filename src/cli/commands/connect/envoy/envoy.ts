@@ -1,5 +1,5 @@
 import type { AgentService } from '../../../../../sdk/src/index.ts'
-import { formatAddress, type Address } from '../../../../base/net/address.ts'
+import { formatAddress, type Address } from '../../../../base/address.ts'
 import { thisHost } from '../../../../config/host.ts'
 import { entryFromJson } from '../../../../features/mesh/entries/entry.ts'
 import { accessLogs } from '../../../../features/mesh/envoy/access-logs.ts'

@@ -1,7 +1,7 @@
 /** The flags of gateways, and their registration. */
 import { isIP } from 'node:net'
-import { formatAddress, isAnyAddress, parseAddress, type Address } from '../../../../base/net/address.ts'
-import { isLoopback } from '../../../../base/dial/loopback.ts'
+import { formatAddress, isAnyAddress, parseAddress, type Address } from '../../../../base/address.ts'
+import { isLoopback } from '../../../../net/dial/loopback.ts'
 import { readWords } from '../../../../config/addresses.ts'
 import type { Host } from '../../../../config/host.ts'
 import { CliError } from '../../../cli-error.ts'

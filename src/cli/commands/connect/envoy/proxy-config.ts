@@ -1,7 +1,7 @@
 /** Reads the keys of `Proxy.Config` that concern the bootstrap. */
 import { isIP } from 'node:net'
 import { parseDurationMs } from '../../../../base/duration.ts'
-import { parseAddress, type Address } from '../../../../base/net/address.ts'
+import { parseAddress, type Address } from '../../../../base/address.ts'
 import type { EnvoyJson } from '../../../../features/mesh/envoy/resource.ts'
 import { CliError } from '../../../cli-error.ts'
 import type { CliEnvironment } from '../../../environment.ts'

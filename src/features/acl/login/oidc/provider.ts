@@ -1,8 +1,8 @@
 /** The requests of the authorization code flow. Errors quote only the error code from a response. */
 import * as openid from 'openid-client'
 import { RegistryError } from '../../../../base/failure.ts'
-import { fetchWith } from '../../../../base/http/fetch.ts'
-import { trusting } from '../../../../base/net/trust.ts'
+import { fetchWith } from '../../../../net/http/fetch.ts'
+import { trusting } from '../../../../net/trust.ts'
 import { authFailure, type AuthMethodContext } from '../auth-method.ts'
 import type { Claims, IsWithheld } from '../claims.ts'
 import { discover } from '../discovery.ts'

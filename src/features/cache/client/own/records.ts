@@ -1,7 +1,7 @@
 /** Applies the agent's registrations to each kind of entry that holds records. Pure. */
 import { compareText } from '../../../../base/order.ts'
-import { isMaintenanceId } from '../../../../base/rules/check-ids.ts'
-import { worstStatus } from '../../../../base/rules/traffic.ts'
+import { isMaintenanceId } from '../../../../domain/check-ids.ts'
+import { worstStatus } from '../../../../domain/traffic.ts'
 import type { Instance } from '../../../../state/catalog/host.ts'
 import type {
   CheckRecord,

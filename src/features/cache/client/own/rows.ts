@@ -1,6 +1,6 @@
 /** Replaces the rows of the agent's own node in a list. Pure. */
 import { same } from '../../../../agent/local/sync/core/compare.ts'
-import { mapFields } from '../../../../base/msgpack/value.ts'
+import { mapFields } from '../../../../formats/msgpack/value.ts'
 import { foldCase } from '../../../../state/topics.ts'
 import type { OwnHost } from './host.ts'
 

@@ -1,7 +1,7 @@
 /** The leaf certificates that applications on this host use. */
-import type { Condition } from '../../../../base/condition.ts'
+import type { Condition } from '../../../../domain/condition.ts'
 import { failure } from '../../../../base/failure.ts'
-import type { Meter } from '../../../../base/metrics.ts'
+import type { Meter } from '../../../../domain/metrics.ts'
 import type { Stop } from '../../../../base/stop.ts'
 import type { HeldLeaf } from '../records.ts'
 import { RenewedLeaf, type LeafName, type LeafParts } from './renewed-leaf.ts'

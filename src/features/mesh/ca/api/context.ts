@@ -1,8 +1,8 @@
 /** The context that the CA's handlers share. */
-import type { TokenBucket } from '../../../../agent/token-bucket.ts'
+import type { TokenBucket } from '../../../../base/token-bucket.ts'
 import type { RegistryContext } from '../../../../api/reading/registry-context.ts'
 import { failure } from '../../../../base/failure.ts'
-import type { Meter } from '../../../../base/metrics.ts'
+import type { Meter } from '../../../../domain/metrics.ts'
 import { meshDisabled } from '../../settings.ts'
 import type { Authority } from '../tables.ts'
 import type { Vaults } from '../vaults.ts'

@@ -1,8 +1,8 @@
 /** Sends requests to Vault's HTTP API, and turns error responses into exceptions. */
 import type { Clock } from '../../../../base/clock.ts'
 import { failure } from '../../../../base/failure.ts'
-import { HttpClient, type HttpResponse } from '../../../../base/http/client.ts'
-import { trusting } from '../../../../base/net/trust.ts'
+import { HttpClient, type HttpResponse } from '../../../../net/http/client.ts'
+import { trusting } from '../../../../net/trust.ts'
 import { readAuthorities, readPair } from '../../../../config/tls-files.ts'
 import { isObject, type Block } from '../../../../config/values.ts'
 import { hidden } from '../configuration.ts'

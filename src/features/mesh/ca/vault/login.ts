@@ -2,7 +2,7 @@
 import { readFile, stat } from 'node:fs/promises'
 import { resolve, sep } from 'node:path'
 import { failure } from '../../../../base/failure.ts'
-import { decodeText } from '../../../../base/text.ts'
+import { decodeText } from '../../../../formats/text.ts'
 import { isObject } from '../../../../config/values.ts'
 import {
   credentialFilesOf,

@@ -1,5 +1,5 @@
 /** Keeps a Vault token valid: renews it at half of its lifetime, and logs in again when renewal no longer works. */
-import type { Condition } from '../../../../base/condition.ts'
+import type { Condition } from '../../../../domain/condition.ts'
 import type { VaultSettings } from '../vault-configuration.ts'
 import type { VaultParts } from '../vaults.ts'
 import { VaultClient, type VaultReply, type VaultRequest } from './client.ts'

@@ -1,5 +1,5 @@
 /** The config entry RPC methods that Consul agents call. The agents expect encoded values in a byte string. */
-import { encodeValues, numberOf, textOf, type Fields, type Value } from '../../../../base/msgpack/value.ts'
+import { encodeValues, numberOf, textOf, type Fields, type Value } from '../../../../formats/msgpack/value.ts'
 import {
   freshnessOf,
   pathOf,

@@ -1,5 +1,5 @@
 /** Entries in Consul's msgpack, which its snapshots and its agents share. Pure. */
-import { Reader } from '../../../../base/msgpack/reader.ts'
+import { Reader } from '../../../../formats/msgpack/reader.ts'
 import {
   encodeValues,
   fieldsOf,
@@ -7,7 +7,7 @@ import {
   readValue,
   type Fields,
   type Value,
-} from '../../../../base/msgpack/value.ts'
+} from '../../../../formats/msgpack/value.ts'
 import { configEntry, type ConfigEntry } from '../../entries/entry.ts'
 
 /** Consul double-encodes proxy-defaults as a byte string. */

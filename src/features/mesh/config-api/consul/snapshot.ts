@@ -8,7 +8,7 @@ import {
   plain,
   textOf,
   type Fields,
-} from '../../../../base/msgpack/value.ts'
+} from '../../../../formats/msgpack/value.ts'
 import type { ConsulForm, ConversionTools } from '../../../../state/schema/table.ts'
 import { entriesOfOldIntentions, oldIntentionsOf } from '../../intentions/old-snapshot.ts'
 import { configEntry, entryLabel, isEntryKind, type ConfigEntry } from '../../entries/entry.ts'

@@ -1,5 +1,5 @@
 /** The building blocks of all kinds of entries. */
-import { hasValue, valueOf } from '../../../../base/msgpack/value.ts'
+import { hasValue, valueOf } from '../../../../formats/msgpack/value.ts'
 import { field, optional, record, stamps } from '../../../../records/record.ts'
 import type { Field, Fields, ObjectOf, RecordType } from '../../../../records/record.ts'
 import { anything, choice, dictionary, orNil, text, type Type } from '../../../../records/types.ts'

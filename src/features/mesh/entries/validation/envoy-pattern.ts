@@ -2,7 +2,7 @@
  * The differences between Envoy's regular expressions and Go's, which we can compile. Envoy treats the
  * pattern and the text as bytes, and supports fewer Unicode classes. Pure.
  */
-import { checkPattern } from '../../../../base/pattern.ts'
+import { checkPattern } from '../../../../formats/pattern.ts'
 
 /** Each byte of the text's UTF-8 as one character. */
 export const asBytes = (text: string): string => Buffer.from(text).toString('latin1')

@@ -1,6 +1,6 @@
 /** The regular expressions of an entry. Compiling them takes far longer than all other rules together. */
 import { Budget, steppedUnitsMax } from '../../../../base/budget.ts'
-import { compileCost } from '../../../../base/pattern.ts'
+import { compileCost } from '../../../../formats/pattern.ts'
 import type { Steps } from '../../../../base/steps.ts'
 import type { EntryData } from '../entry.ts'
 import { routePatterns } from './api-routes.ts'

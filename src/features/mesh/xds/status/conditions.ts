@@ -1,5 +1,5 @@
 /** One condition for each kind of problem, which names the proxy that has had it longest. Pure. */
-import type { Condition } from '../../../../base/condition.ts'
+import type { Condition } from '../../../../domain/condition.ts'
 import { isClosure } from '../../entries/unapplied.ts'
 import type { ProxyRow } from './proxy-status.ts'
 

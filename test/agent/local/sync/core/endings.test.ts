@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { endingOf } from '../../../../../src/agent/local/sync/core/endings.ts'
-import type { Ending } from '../../../../../src/base/rules/ending.ts'
+import type { Ending } from '../../../../../src/domain/ending.ts'
 import { ownerKey } from '../../../../../src/state/container-marks.ts'
 import type { CheckData, ServiceData } from '../../../../../src/state/records.ts'
 import { aCheck, aService } from '../../builders.ts'

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import type { CatalogChange } from '../../../../../src/agent/local/sync/core/compare.ts'
 import { Unwritten } from '../../../../../src/agent/local/sync/core/unwritten.ts'
-import { shutdownReason } from '../../../../../src/base/rules/maintenance.ts'
+import { shutdownReason } from '../../../../../src/domain/maintenance.ts'
 import type { CheckData, CheckStatus, ServiceData } from '../../../../../src/state/records.ts'
 import { aCheck, aService } from '../../builders.ts'
 
