@@ -10,7 +10,15 @@ const sources = globSync('src/**/*.ts', { cwd: root }).toSorted()
 const read = (file: string): string => readFileSync(join(root, file), 'utf8')
 
 const cores = ['src/access/', 'src/consul-json/', 'src/ports/', 'src/state/']
-const hosts = [...cores, 'src/config/', 'src/follow/', 'src/gossip/index.ts', 'src/rpc/', 'src/watch/']
+const hosts = [
+  ...cores,
+  'src/cloud/',
+  'src/config/',
+  'src/follow/',
+  'src/gossip/index.ts',
+  'src/rpc/',
+  'src/watch/',
+]
 const servers = [...hosts, 'src/agent/', 'src/consul-rpc/index.ts', 'src/raft/index.ts']
 /** Everything that a feature may build on. None of it knows a feature. */
 const belowFeatures = [
@@ -54,6 +62,7 @@ const map: Readonly<Record<string, readonly string[]>> = {
     'src/rpc/tls-options.ts',
     'src/state/records.ts',
   ],
+  'src/cloud/': ['src/config/clouds.ts'],
   'src/log/': ['src/config/log.ts'],
   'src/watch/': ['src/follow/', 'src/ports/', 'src/config/watches.ts'],
   'src/api/': [
@@ -74,7 +83,7 @@ const map: Readonly<Record<string, readonly string[]>> = {
   'src/boot/': [...belowFeatures, 'src/features/', 'src/log/'],
   'src/cli/': [
     'src/access/',
-    'src/agent/discovery/',
+    'src/cloud/',
     'src/api/client/',
     'src/api/filter/',
     'src/archive/',

@@ -23,14 +23,14 @@ export const exceptions: Readonly<Record<string, string>> = {
 /** Patterns that a function composes are checked with these values. A comment says why others are no slower. */
 export const examples: Readonly<Record<string, Example>> = {
   // Both callers pass constant words.
-  'src/agent/discovery/ask.ts new RegExp(': { names: 'code|__type|reason|error' },
+  'src/cloud/ask.ts new RegExp(': { names: 'code|__type|reason|error' },
   // The path of one of our routes.
   'src/api/http/request-path.ts new RegExp(': { pattern: '/v1/kv/' },
   // A marker has only letters, digits and underscores, and an indent only blanks.
   'src/formats/hcl.ts new RegExp(`^([': { marker: 'EOF' },
   'src/formats/hcl.ts new RegExp(`^${indent}': { indent: ' \t ' },
   // All callers pass constant words.
-  'src/cli/backup/s3-client.ts new RegExp(': { name: 'Message' },
+  'src/cloud/s3-client.ts new RegExp(': { name: 'Message' },
   // It is only compiled, to learn whether the script exists.
   'src/features/mesh/entries/validation/envoy-pattern.ts new RegExp(': { name: 'Ogham' },
   // The text is escaped, so the pattern has no repetition.

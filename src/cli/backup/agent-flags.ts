@@ -111,7 +111,7 @@ export async function storeOf(
   const keys = keysOf(flags, environment)
   // Other commands do not need these libraries.
   const { s3Store } = await import('./s3-store.ts')
-  const { realEnvironment } = await import('../../agent/discovery/ask.ts')
+  const { realEnvironment } = await import('../../cloud/ask.ts')
   const settings = {
     bucket,
     keyPrefix: flags['aws-s3-key-prefix'] ?? 'consul-snapshot',

@@ -1,12 +1,13 @@
 import { Readable } from 'node:stream'
 import { XMLBuilder, XMLParser } from 'fast-xml-parser'
-import type { CloudContext } from '../../agent/discovery/ask.ts'
+import type { CloudContext } from '../../cloud/ask.ts'
 import type { Bytes } from '../../archive/encryption.ts'
-import { S3Client, type BucketSettings } from './s3-client.ts'
+import { S3Client, type Bucket } from '../../cloud/s3-client.ts'
+import { bucketUrl, type BucketFlags } from './bucket-url.ts'
 import type { BackupStore } from './store.ts'
 import { withoutTrailing } from '../../base/text-end.ts'
 
-export interface S3Settings extends BucketSettings {
+export interface S3Settings extends BucketFlags, Pick<Bucket, 'keys'> {
   readonly keyPrefix: string
   /** Sent with each new object. */
   readonly objectHeaders: Readonly<Record<string, string>>
@@ -39,7 +40,7 @@ export function s3Store(settings: S3Settings, cloud: CloudContext): BackupStore 
   const { bucket, keyPrefix, objectHeaders: headers } = settings
   const prefix = keyPrefix === '' ? '' : `${withoutTrailing(keyPrefix, '/')}/`
   const place = `s3://${bucket}/${prefix}`
-  const client = new S3Client(settings, cloud)
+  const client = new S3Client({ ...settings, url: bucketUrl(settings) }, cloud)
   const explain = (error: Error): never => {
     throw new Error(`${place}: ${error.message}`, { cause: error })
   }

@@ -8,7 +8,7 @@ export async function serverPortsOf(
   ports: readonly number[],
 ): Promise<string[]> {
   const entries = retryJoin.some(isCloudSearch)
-    ? await (await import('../../agent/discovery/discover.ts')).findAll(retryJoin, () => {})
+    ? await (await import('../../cloud/discover.ts')).findAll(retryJoin, () => {})
     : retryJoin
   const found = await Promise.all(entries.map((entry) => resolveAddress(entry, 0).catch(() => [])))
   return found.flat().flatMap(({ host }) => ports.map((port) => formatAddress({ host, port })))

@@ -1,6 +1,6 @@
 /** Requests to the API server of Kubernetes. */
-import type { CloudContext } from '../../agent/discovery/ask.ts'
-import { readCluster } from '../../agent/discovery/kubeconfig.ts'
+import type { CloudContext } from '../../cloud/ask.ts'
+import { readCluster } from '../../cloud/kubeconfig.ts'
 import type { Cancellation } from '../../base/cancellation.ts'
 import type { Clock } from '../../base/clock.ts'
 import { HttpClient, readBody, type HttpRequest, type OpenResponse } from '../../net/http/client.ts'

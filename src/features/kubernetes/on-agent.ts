@@ -1,6 +1,6 @@
 /** Connects the parts of the sync to each other and to the agent. */
 import { defaultNamespace } from '../../domain/namespace.ts'
-import { realEnvironment, type CloudContext } from '../../agent/discovery/ask.ts'
+import { realEnvironment, type CloudContext } from '../../cloud/ask.ts'
 import { onNewLeader } from '../../agent/membership/user-events.ts'
 import { withToken } from '../../api/with-token.ts'
 import { Cancellation } from '../../base/cancellation.ts'

@@ -1,7 +1,7 @@
 /** The way from an imitation of Kubernetes into the catalog and the history. */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
-import { realEnvironment } from '../../../src/agent/discovery/ask.ts'
+import { realEnvironment } from '../../../src/cloud/ask.ts'
 import { withToken } from '../../../src/api/with-token.ts'
 import { Cancellation } from '../../../src/base/cancellation.ts'
 import { failure } from '../../../src/base/failure.ts'

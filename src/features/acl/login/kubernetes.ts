@@ -1,8 +1,8 @@
 /** The auth method for Kubernetes service accounts. The Kubernetes API server verifies their tokens. */
 import { X509Certificate } from 'node:crypto'
 import { withoutLogin } from '../../../net/without-login.ts'
-import { realEnvironment } from '../../../agent/discovery/ask.ts'
-import { readPodAccount, type Account, type Pod } from '../../../agent/discovery/pod-account.ts'
+import { realEnvironment } from '../../../cloud/ask.ts'
+import { readPodAccount, type Account, type Pod } from '../../../cloud/pod-account.ts'
 import { each, list, object, text } from '../../../records/decode.ts'
 import { authFailure, readConfig, type AuthMethod, type VerifiedIdentity } from './auth-method.ts'
 import { fetchJson } from './fetch-json.ts'

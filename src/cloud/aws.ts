@@ -1,6 +1,6 @@
 /** Discovers Amazon EC2 instances by tag, or Amazon ECS tasks. */
 import { XMLParser } from 'fast-xml-parser'
-import type { CloudSearch } from '../../config/clouds.ts'
+import type { CloudSearch } from '../config/clouds.ts'
 import { jsonFrom, textFrom, type CloudRequest, type CloudContext } from './ask.ts'
 import { credentialsFor } from './aws-credentials.ts'
 import { regionFor } from './aws-host.ts'

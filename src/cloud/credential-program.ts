@@ -1,6 +1,6 @@
 /** Runs programs that print credentials as JSON. AWS profiles and kubeconfig files can name such a program. */
-import { forPrograms } from '../../system/application-variables.ts'
-import { childProcess } from '../../system/child-process.ts'
+import { forPrograms } from '../system/application-variables.ts'
+import { childProcess } from '../system/child-process.ts'
 import type { CloudContext } from './ask.ts'
 
 interface CredentialProgram {

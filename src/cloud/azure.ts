@@ -2,7 +2,7 @@
 import { createHash, createPrivateKey, randomUUID, X509Certificate } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
 import { SignJWT } from 'jose'
-import type { CloudSearch } from '../../config/clouds.ts'
+import type { CloudSearch } from '../config/clouds.ts'
 import { jsonFrom, type CloudContext } from './ask.ts'
 import type { FindAddresses } from './discover.ts'
 

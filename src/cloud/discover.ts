@@ -1,6 +1,6 @@
 /** Finds agents to join through a cloud provider. Each provider's code is loaded when it is first needed. */
 import { isIPv6 } from 'node:net'
-import { isCloudSearch, readCloudSearch, type CloudName, type CloudSearch } from '../../config/clouds.ts'
+import { isCloudSearch, readCloudSearch, type CloudName, type CloudSearch } from '../config/clouds.ts'
 import { realEnvironment, type CloudContext } from './ask.ts'
 
 /** Returns `HOST` or `HOST:PORT` of each agent. Throws an error with the reason if the provider rejects the request. */

@@ -1,7 +1,7 @@
 /** Requests to the APIs of cloud providers. */
 import { homedir } from 'node:os'
-import { type ClientTls, HttpClient } from '../../net/http/client.ts'
-import type { Proxy } from '../../net/proxy.ts'
+import { type ClientTls, HttpClient } from '../net/http/client.ts'
+import type { Proxy } from '../net/proxy.ts'
 
 export interface CloudRequest {
   readonly url: string

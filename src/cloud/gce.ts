@@ -2,10 +2,10 @@
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { importPKCS8, SignJWT } from 'jose'
-import { compilePattern } from '../../formats/pattern.ts'
+import { compilePattern } from '../formats/pattern.ts'
 import { jsonFrom, textFrom, type CloudContext, type CloudRequest } from './ask.ts'
 import type { FindAddresses } from './discover.ts'
-import { system } from '../../system/system.ts'
+import { system } from '../system/system.ts'
 
 interface Page {
   readonly items?: Readonly<Record<string, { readonly instances?: readonly Instance[] }>>

@@ -4,13 +4,13 @@
  */
 import { readFile } from 'node:fs/promises'
 import { XMLParser } from 'fast-xml-parser'
-import type { CloudSearch } from '../../config/clouds.ts'
+import type { CloudSearch } from '../config/clouds.ts'
 import { textFrom, type CloudContext } from './ask.ts'
 import { fromContainer, fromInstance } from './aws-host.ts'
 import { readProfiles, type Profile, type Profiles } from './aws-profiles.ts'
 import { complete, endpointOf, signed, type AwsCredentials } from './aws-request.ts'
 import { jsonFromProgram } from './credential-program.ts'
-import { system } from '../../system/system.ts'
+import { system } from '../system/system.ts'
 
 interface Context {
   readonly region: string

@@ -1,22 +1,17 @@
 /** Signed requests to one bucket, which are retried after transient failures, as S3 recommends. */
 import { createHash } from 'node:crypto'
 import type { IncomingHttpHeaders } from 'node:http'
-import { isIP } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { noAnswer, StatusError, type CloudContext } from '../../agent/discovery/ask.ts'
-import { credentialsFor } from '../../agent/discovery/aws-credentials.ts'
-import { publicEndpointOf, signed, type AwsCredentials } from '../../agent/discovery/aws-request.ts'
-import { exponentialBackoff } from '../../base/backoff.ts'
-import { HttpClient, readBody, type ResponseStream } from '../../net/http/client.ts'
-import { CliError } from '../cli-error.ts'
+import { noAnswer, StatusError, type CloudContext } from './ask.ts'
+import { credentialsFor } from './aws-credentials.ts'
+import { signed, type AwsCredentials } from './aws-request.ts'
+import { exponentialBackoff } from '../base/backoff.ts'
+import { HttpClient, readBody, type ResponseStream } from '../net/http/client.ts'
 
-export interface BucketSettings {
-  readonly bucket: string
+export interface Bucket {
+  /** Ends with a slash. */
+  readonly url: string
   readonly region: string
-  /** Default: the AWS endpoint for the region. */
-  readonly endpoint: string | undefined
-  /** Puts the bucket in the URL path instead of the host name. */
-  readonly pathStyle: boolean
   /** Named like the options of `provider=aws`. Without them, the usual AWS credential sources apply. */
   readonly keys: Readonly<Record<string, string | undefined>>
 }
@@ -58,35 +53,14 @@ const encode = (text: string): string =>
     (sign) => `%${sign.charCodeAt(0).toString(16).toUpperCase()}`,
   )
 
-/** Ends with a slash. Throws a `CliError` if the settings are invalid. */
-export function bucketUrl({ bucket, region, endpoint, pathStyle }: Omit<BucketSettings, 'keys'>): string {
-  if (!/^\w[\w.-]*$/.test(bucket)) {
-    throw new CliError(`-aws-s3-bucket=${bucket}: expected only the name of a bucket, such as backups`)
-  }
-  const text = endpoint ?? publicEndpointOf('s3', region)
-  const url = URL.parse(text.includes('://') ? text : `https://${text}`)
-  if (!url || !/^https?:$/.test(url.protocol)) {
-    throw new CliError(`-aws-s3-endpoint=${text}: expected a URL such as https://s3.example.org`)
-  }
-  const path = url.pathname.replace(/\/$/, '')
-  // A wildcard certificate covers one label, so not a name with dots.
-  const label = url.protocol === 'https:' ? /^[a-z\d-]+$/ : /^[a-z\d.-]+$/
-  const fitsInHost = label.test(bucket) && !isIP(url.hostname.replaceAll(/[[\]]/g, ''))
-  return pathStyle || !fitsInHost
-    ? `${url.origin}${path}/${bucket}/`
-    : `${url.protocol}//${bucket}.${url.host}${path}/`
-}
-
 export class S3Client {
-  readonly #settings: BucketSettings
-  readonly #cli: CloudContext
-  readonly #url: string
+  readonly #bucket: Bucket
+  readonly #context: CloudContext
   #cached: { readonly credentials: AwsCredentials; readonly sinceMs: number } | undefined
 
-  constructor(settings: BucketSettings, cli: CloudContext) {
-    this.#settings = settings
-    this.#cli = cli
-    this.#url = bucketUrl(settings)
+  constructor(bucket: Bucket, context: CloudContext) {
+    this.#bucket = bucket
+    this.#context = context
   }
 
   /** Resolves with the whole response. */
@@ -123,7 +97,7 @@ export class S3Client {
   async #attempt(request: S3Request, signal: AbortSignal): Promise<ResponseStream> {
     const { method, key, query = {}, body } = request
     const search = Object.entries(query).map(([name, value]) => `${name}=${encode(value)}`)
-    const url = `${this.#url}${key.split('/').map(encode).join('/')}${search.length > 0 ? '?' : ''}${search.join('&')}`
+    const url = `${this.#bucket.url}${key.split('/').map(encode).join('/')}${search.length > 0 ? '?' : ''}${search.join('&')}`
     const headers = {
       ...request.headers,
       'X-Amz-Content-Sha256': createHash('sha256')
@@ -132,9 +106,9 @@ export class S3Client {
       // Buckets with Object Lock refuse uploads without it.
       ...(body && { 'Content-MD5': createHash('md5').update(body).digest('base64') }),
     }
-    const signer = { service: 's3', region: this.#settings.region, credentials: await this.#credentials() }
+    const signer = { service: 's3', region: this.#bucket.region, credentials: await this.#credentials() }
     const outgoing = { ...(await signed({ url, method, headers }, signer)), body, signal, idleMs }
-    const client = new HttpClient({ environment: this.#cli.environment })
+    const client = new HttpClient({ environment: this.#context.environment })
     const { status, body: response } = await client.open(outgoing).catch((error) => this.#broken(error))
     if (status >= 200 && status < 300) return response
     const { socket } = response
@@ -149,14 +123,14 @@ export class S3Client {
   }
 
   #broken(error: unknown): never {
-    throw new TemporaryError(noAnswer(this.#url, error).message, { cause: error })
+    throw new TemporaryError(noAnswer(this.#bucket.url, error).message, { cause: error })
   }
 
   #errorIn({ statusCode = 0, headers }: ResponseStream, text: string): Error {
     const field = (name: string): string | undefined => new RegExp(`<${name}>([^<]+)<`).exec(text)?.[1]
     if (field('Code') === 'ExpiredToken') this.#cached = undefined
-    const region = String(headers['x-amz-bucket-region'] ?? this.#settings.region)
-    const remedy = region === this.#settings.region ? '' : `; use -aws-s3-region=${region}`
+    const region = String(headers['x-amz-bucket-region'] ?? this.#bucket.region)
+    const remedy = region === this.#bucket.region ? '' : `; use -aws-s3-region=${region}`
     const message = `${field('Message') ?? 'the request failed'} (${field('Code') ?? `status ${statusCode}`})${remedy}`
     return isTemporary(statusCode) || temporaryCodes.test(text)
       ? new TemporaryError(message)
@@ -166,8 +140,8 @@ export class S3Client {
   async #credentials(): Promise<AwsCredentials> {
     // Uses the wall clock, because credentials also expire while the host sleeps.
     if (!this.#cached || Math.abs(Date.now() - this.#cached.sinceMs) > credentialsAgeMsMax) {
-      const { keys, region } = this.#settings
-      this.#cached = { credentials: await credentialsFor(keys, region, this.#cli), sinceMs: Date.now() }
+      const { keys, region } = this.#bucket
+      this.#cached = { credentials: await credentialsFor(keys, region, this.#context), sinceMs: Date.now() }
     }
     return this.#cached.credentials
   }

@@ -6,9 +6,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { onTestFinished } from 'vitest'
-import { askCloud, type CloudContext } from '../../../src/agent/discovery/ask.ts'
-import { findAll } from '../../../src/agent/discovery/discover.ts'
-import type { Pair } from '../../support/openssl.ts'
+import { askCloud, type CloudContext } from '../../src/cloud/ask.ts'
+import { findAll } from '../../src/cloud/discover.ts'
+import type { Pair } from '../support/openssl.ts'
 
 export interface Asked {
   readonly method: string
