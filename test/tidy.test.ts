@@ -277,6 +277,24 @@ test('the files of peering form no cycle, not even through types or lazy imports
   expect(cyclesIn(imports)).toEqual([])
 })
 
+test('no cycle of imports crosses a folder, not even through types or lazy imports', () => {
+  // The tables, commands and queries of the state describe each other, so they count as one folder.
+  const folderOf = (file: string): string => (file.startsWith('src/state/') ? 'src/state' : dirname(file))
+  const imports = new Map(sources.map((file) => [file, importsOf(file)]))
+  const reachedFrom = (start: string): Set<string> => {
+    const reached = new Set(imports.get(start))
+    for (const file of reached) for (const target of imports.get(file) ?? []) reached.add(target)
+    return reached
+  }
+  const reached = new Map(sources.map((file) => [file, reachedFrom(file)]))
+  const wrong = sources.flatMap((file) =>
+    (imports.get(file) ?? [])
+      .filter((target) => folderOf(target) !== folderOf(file) && reached.get(target)?.has(file))
+      .map((target) => `${file} imports ${target}, which leads back to it`),
+  )
+  expect(wrong).toEqual([])
+})
+
 test('pure folders import neither the system nor the network, and nothing from node: but types and a checksum', () => {
   const impure = ['src/base/steps.ts', 'src/base/version.ts']
   const files = sources.filter((file) => pure.some((folder) => file.startsWith(folder)))

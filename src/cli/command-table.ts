@@ -1,4 +1,4 @@
-import type { Command } from './command.ts'
+import type { Entry } from './command.ts'
 import { aclCommands } from './commands/acl/table.ts'
 import { enrolmentCommands } from './commands/enrolment/table.ts'
 import { kvCommands } from './commands/kv-table.ts'
@@ -7,12 +7,6 @@ import { namespaceCommands } from './commands/namespace/table.ts'
 import { operatorCommands } from './commands/operator-table.ts'
 import { peeringCommands, sharingCommands } from './commands/peering/table.ts'
 import { snapshotCommands } from './commands/snapshot-table.ts'
-
-export interface Entry {
-  readonly purpose: string
-  /** Commands are loaded on demand, because most need only a few modules. */
-  load(): Promise<Command>
-}
 
 /** Every command by its full name, in the order of help. */
 export const commandTable: Readonly<Record<string, Entry>> = {
@@ -176,7 +170,7 @@ export const commandTable: Readonly<Record<string, Entry>> = {
   },
   'completion words': {
     purpose: 'Print completions, for shells',
-    load: async () => (await import('./commands/completion.ts')).words,
+    load: async () => (await import('./commands/completion.ts')).wordsOf(commandTable),
   },
   version: {
     purpose: 'Print the version',

@@ -20,6 +20,13 @@ export interface Command {
   run(argv: readonly string[], cli: CliEnvironment): Promise<number | 'help'>
 }
 
+/** A row of a table of commands. */
+export interface Entry {
+  readonly purpose: string
+  /** Commands are loaded on demand, because most need only a few modules. */
+  load(): Promise<Command>
+}
+
 export interface Call<F extends FlagTable> {
   readonly flags: FlagValues<F>
   readonly args: readonly string[]

@@ -4,7 +4,7 @@ import { adoptionOfAll } from '../state/namespaces/adoption.ts'
 import type { Stores } from '../state/namespaces/stores.ts'
 import type { Clock } from '../base/clock.ts'
 import { Listeners } from '../base/listeners.ts'
-import { failure, isFailure } from '../base/failure.ts'
+import { failure } from '../base/failure.ts'
 import type { Meter } from '../domain/metrics.ts'
 import type { RaftServer } from '../raft/index.ts'
 import {
@@ -382,9 +382,4 @@ async function* adopt(
     yield* adopted
   }
   adoption.end()
-}
-
-/** True if a write was rejected only because another server is the leader now. */
-export function leaderMoved(error: unknown): boolean {
-  return isFailure(error, 'raft.not-leader') || isFailure(error, 'raft.no-leader')
 }

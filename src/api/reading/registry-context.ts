@@ -13,7 +13,6 @@ import type { Query, StateReader } from '../../state/reader.ts'
 import type { Answers, Question } from './answers.ts'
 import { aheadMsMax, hasCaughtUp, type BlockingQueries } from './blocking-queries.ts'
 import type { Call } from '../call.ts'
-import type { CopiedReads } from './copied-reads.ts'
 import { answerNear, nearOf } from './near.ts'
 import { peerStateHeader, requireArrival } from './peers.ts'
 import { consistencyOf, dependsOnTime, readOptions, refuseForeign, type ReadOptions } from './read-options.ts'
@@ -36,6 +35,19 @@ export interface ReadContext {
   readonly blocking: Pick<BlockingQueries, 'untilNewer'>
   readonly settings: Pick<ApiConfig, 'queries'>
 }
+
+export interface CopiedRead {
+  /** The response is the same for every caller. */
+  readonly isPublic: boolean
+  /**
+   * Answers from the state of this server, without waiting for a change. Calls `onQuery` in the turn of the event loop in
+   * which it reads. Rejects where the handler does.
+   */
+  run(onQuery: (query: Query<unknown>) => void): Promise<ApiReply>
+}
+
+/** `target` is a path with its query. Undefined unless its route may be copied. */
+export type CopiedReads = (target: string, rights: Rights) => CopiedRead | undefined
 
 /** What the handlers of the replicated registry use. */
 export interface RegistryContext extends ReadContext {

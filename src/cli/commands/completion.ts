@@ -1,8 +1,7 @@
 /** Completion of command lines. Shells run this program to list completions, as they do with Consul. */
 import { appendFileSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { commandTable } from '../command-table.ts'
-import type { Command, Help } from '../command.ts'
+import type { Command, Help, Entry } from '../command.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliEnvironment } from '../environment.ts'
 import { system } from '../../system/system.ts'
@@ -34,24 +33,27 @@ export const uninstall = command(
   uninstallCompletion,
 )
 
-export const words = command(
-  {
-    purpose: 'Prints completions for a command line. Used by shells.',
-    usage: 'LINE',
-    examples: [['List the commands that begin with kv', "'proconsul kv '"]],
-  },
-  async ({ print }, [line = '']) => {
-    for (const word of await completions(line)) print(`${word}\n`)
-  },
-)
+type CommandTable = Readonly<Record<string, Entry>>
+
+export const wordsOf = (table: CommandTable): Command =>
+  command(
+    {
+      purpose: 'Prints completions for a command line. Used by shells.',
+      usage: 'LINE',
+      examples: [['List the commands that begin with kv', "'proconsul kv '"]],
+    },
+    async ({ print }, [line = '']) => {
+      for (const word of await completions(table, line)) print(`${word}\n`)
+    },
+  )
 
 /** Completions for the end of the line: commands, or flags after a dash. */
-async function completions(line: string): Promise<string[]> {
+async function completions(table: CommandTable, line: string): Promise<string[]> {
   const [, ...words] = line.trimStart().split(/\s+/)
   const last = words.pop() ?? ''
-  const names = Object.keys(commandTable)
+  const names = Object.keys(table)
   const name = names.find((each) => `${words.join(' ')} `.startsWith(`${each} `))
-  if (name !== undefined) return last.startsWith('-') ? flagsOf(name, last) : []
+  if (name !== undefined) return last.startsWith('-') ? flagsOf(table[name], last) : []
   const before = words.map((word) => `${word} `).join('')
   const next = names
     .filter((each) => each.startsWith(before + last))
@@ -59,8 +61,8 @@ async function completions(line: string): Promise<string[]> {
   return [...new Set(next)]
 }
 
-async function flagsOf(name: string, beginning: string): Promise<string[]> {
-  const command = await commandTable[name]?.load()
+async function flagsOf(entry: Entry | undefined, beginning: string): Promise<string[]> {
+  const command = await entry?.load()
   const flags = Object.values(command?.help.flags ?? {}).flatMap((table) => Object.keys(table))
   return flags.map((flag) => `-${flag}`).filter((flag) => flag.startsWith(beginning))
 }

@@ -1,4 +1,4 @@
-import type { Entry } from '../command-table.ts'
+import type { Entry } from '../command.ts'
 
 /** The commands below `kv`. */
 export const kvCommands: Readonly<Record<string, Entry>> = {

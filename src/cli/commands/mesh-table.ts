@@ -1,4 +1,4 @@
-import type { Entry } from '../command-table.ts'
+import type { Entry } from '../command.ts'
 import { configCommands } from './config/table.ts'
 import { connectCommands } from './connect/table.ts'
 import { intentionCommands } from './intention/table.ts'

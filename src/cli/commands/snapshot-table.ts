@@ -1,4 +1,4 @@
-import type { Entry } from '../command-table.ts'
+import type { Entry } from '../command.ts'
 
 /** The commands below `snapshot`. */
 export const snapshotCommands: Readonly<Record<string, Entry>> = {

@@ -1,15 +1,20 @@
 /** What a cluster key or an enrolment gives to the other parts of an agent. */
-import type { ProvidedSecurity } from '../../agent/network.ts'
+import type { ProvidedSecurity, Network } from '../../agent/network.ts'
 import type { Joiner } from '../../agent/membership/joiner.ts'
 import type { Belonging } from '../../agent/membership/belonging/belonging.ts'
 import type { Stop } from '../../base/stop.ts'
 import type { AgentConfig } from '../../config/config.ts'
 import type { GossipPool } from '../../gossip/index.ts'
 import type { IssuedTokens } from '../../ports/agent-tokens.ts'
+import type { Layer } from '../../ports/route.ts'
 import type { TlsSettings } from '../../ports/tls.ts'
 import type { Credentials } from '../../rpc/credentials.ts'
-import type { AgentBasics } from '../feature.ts'
-import type { OpenOnServer } from './server/open.ts'
+import type { AgentBasics, FeatureOnServer, ServerPorts } from '../feature.ts'
+
+export type OpenOnServer = (
+  ports: ServerPorts,
+  network: Network,
+) => FeatureOnServer & { readonly untilFounded: Layer }
 
 export interface Secured extends ProvidedSecurity {
   readonly tokens: IssuedTokens

@@ -5,6 +5,7 @@
 import { createHmac, createSecretKey, type KeyObject } from 'node:crypto'
 import { mkdir, readFile, rm } from 'node:fs/promises'
 import { dirname } from 'node:path'
+import type { Secret } from '../../base/secret.ts'
 import { replaceFile, syncFolder } from '../../system/files/replace-file.ts'
 import { fileWrites } from '../../system/files/write-queue.ts'
 import { failure } from '../../base/failure.ts'
@@ -12,7 +13,6 @@ import { Listeners } from '../../base/listeners.ts'
 import { fingerprintPrefix, isFingerprint, keyFault, managedKeysRefusal } from '../../domain/gossip-key.ts'
 import type { Logger } from '../../base/logger.ts'
 import { decodeText, parseJson } from '../../formats/text.ts'
-import type { PoolEncryption } from '../ports.ts'
 
 const textOf = (key: KeyObject): string => key.export().toString('base64')
 
@@ -230,6 +230,23 @@ export class Keyring {
   #find(raw: Buffer): KeyObject | undefined {
     return this.#keys.find((known) => known.export().equals(raw))
   }
+}
+
+/** How a pool is encrypted. */
+export interface PoolEncryption {
+  /** An opened keyring, if others use its keys too. `key` and `keyringFile` are then ignored. */
+  readonly ring?: Keyring | undefined
+  /** The first key of a new keyring: 16, 24 or 32 bytes in base64. */
+  readonly key: Secret | undefined
+  /**
+   * The file of the keyring. Its content takes precedence over
+   * `key`. If undefined, the keyring is not stored.
+   */
+  readonly keyringFile: string | undefined
+  /** Refuse unencrypted messages. */
+  readonly verifyIncoming: boolean
+  /** Encrypt outgoing messages. */
+  readonly verifyOutgoing: boolean
 }
 
 /** Returns undefined if the pool is not encrypted. Rejects with `gossip.bad-keyring`. */

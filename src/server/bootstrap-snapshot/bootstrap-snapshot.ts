@@ -18,10 +18,11 @@ import { replyOf } from '../../ports/request.ts'
 import type { Layer } from '../../ports/route.ts'
 import type { SnapshotFile, SnapshotFileReader, SnapshotPaths } from '../../ports/own-server.ts'
 import type { StateStore } from '../../state/index.ts'
+import { leaderMoved } from '../leader-moved.ts'
 import type { LeaderDuty } from '../leader/leader.ts'
 import { formatFloor, noFloor } from '../quota/capacity.ts'
 import type { TaggedPool } from '../quota/shared-quota.ts'
-import { leaderMoved, type ServerRegistry } from '../registry.ts'
+import type { ServerRegistry } from '../registry.ts'
 import { OwnFile, tagOf } from './own-file.ts'
 
 const lookEveryMs = 250

@@ -10,7 +10,7 @@ import type { Logger } from '../../base/logger.ts'
 import { pause } from '../../base/pause.ts'
 import { stopAll, type Stop } from '../../base/stop.ts'
 import { formatLevelTopic, type StateReader, type Topic } from '../../state/index.ts'
-import { leaderMoved } from '../registry.ts'
+import { leaderMoved } from '../leader-moved.ts'
 
 export interface LeaderTask {
   /** Completes the warning "could not …". */

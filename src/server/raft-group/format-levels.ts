@@ -11,7 +11,7 @@ import type { Logger } from '../../base/logger.ts'
 import type { RaftServer } from '../../raft/index.ts'
 import { encodeCommand, formatLevelTopic, type StateReader } from '../../state/index.ts'
 import type { ServerDirectory } from '../../agent/membership/server-directory.ts'
-import { leaderMoved } from '../registry.ts'
+import { leaderMoved } from '../leader-moved.ts'
 
 interface FormatLevelParts {
   readonly raft: RaftServer

@@ -12,7 +12,7 @@ import { replyOf } from '../../ports/request.ts'
 import { needsLeader, type Layer } from '../../ports/route.ts'
 import type { RaftServer } from '../../raft/index.ts'
 import { encodeCommand, type StateReader } from '../../state/index.ts'
-import { leaderMoved } from '../registry.ts'
+import { leaderMoved } from '../leader-moved.ts'
 
 interface FloorParts {
   readonly raft: Pick<RaftServer, 'status' | 'onStatus' | 'propose'>

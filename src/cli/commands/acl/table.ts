@@ -1,4 +1,4 @@
-import type { Entry } from '../../command-table.ts'
+import type { Entry } from '../../command.ts'
 
 export const aclCommands: Readonly<Record<string, Entry>> = {
   login: {

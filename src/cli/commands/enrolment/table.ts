@@ -1,4 +1,4 @@
-import type { Entry } from '../../command-table.ts'
+import type { Entry } from '../../command.ts'
 
 /** The commands for a cluster that is secured by a cluster key. */
 export const enrolmentCommands: Readonly<Record<string, Entry>> = {

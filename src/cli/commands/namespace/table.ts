@@ -1,4 +1,4 @@
-import type { Entry } from '../../command-table.ts'
+import type { Entry } from '../../command.ts'
 
 /** The commands below `namespace`. */
 export const namespaceCommands: Readonly<Record<string, Entry>> = {

@@ -1,4 +1,4 @@
-import type { Entry } from '../../command-table.ts'
+import type { Entry } from '../../command.ts'
 
 /** The commands below `services` that work through peerings. */
 export const sharingCommands: Readonly<Record<string, Entry>> = {

@@ -1,5 +1,5 @@
 /** A subject of the kind `reply` is a read of the API. Its rows are pieces of the text that the handler responds with. */
-import type { CopiedRead } from '../../../api/reading/copied-reads.ts'
+import type { CopiedRead } from '../../../api/reading/registry-context.ts'
 import { errorReply } from '../../../api/replies.ts'
 import { RegistryError } from '../../../base/failure.ts'
 import { objectsIn } from '../../../consul-rpc/subscribe/rows.ts'

@@ -6,12 +6,11 @@ import { stopAll } from '../../../base/stop.ts'
 import { withTimeout } from '../../../base/timeout.ts'
 import type { AgentConfig } from '../../../config/config.ts'
 import { settingsOf } from '../../../config/feature-settings.ts'
-import type { Layer } from '../../../ports/route.ts'
 import { readRemains } from '../../../server/raft-group/recovery.ts'
-import type { FeatureOnServer, ServerPorts } from '../../feature.ts'
+import type { ServerPorts } from '../../feature.ts'
 import { operatorTokenFile } from '../files.ts'
 import { enrolmentRoutes } from '../routes.ts'
-import { generationTag, type Secured, type SecuredParts } from '../secured.ts'
+import { generationTag, type Secured, type SecuredParts, type OpenOnServer } from '../secured.ts'
 import { enrolmentSettings } from '../settings.ts'
 import { Entrance } from './entrance.ts'
 import { Guests } from './guests.ts'
@@ -26,11 +25,6 @@ import { askOwnServers } from './reports.ts'
 import { followSalts } from './salts.ts'
 import { proofTag, ServerKeys } from './server-keys.ts'
 import { expiringInvitations, sweep } from './sweeper.ts'
-
-export type OpenOnServer = (
-  ports: ServerPorts,
-  network: Network,
-) => FeatureOnServer & { readonly untilFounded: Layer }
 
 const keysIn = (config: AgentConfig): string[] =>
   settingsOf(config, enrolmentSettings).clusterKeys.map((key) => key.reveal())

@@ -2,8 +2,8 @@
 import { fieldsOf, textOf, type Fields } from '../../../formats/msgpack/value.ts'
 import { done, jsonValueOf, put, queryOf, read, readPlain } from '../../../consul-rpc/methods/method.ts'
 import type { Methods, Target } from '../../../consul-rpc/methods/method.ts'
+import { signPath, rootsPath, intermediatePath, configurationPath } from './paths.ts'
 import { leaf, roots } from './records.ts'
-import { configurationPath, intermediatePath, rootsPath, signPath } from './routes.ts'
 
 const placeOf = ({ Datacenter }: Fields): string => queryOf({ dc: textOf(Datacenter) })
 

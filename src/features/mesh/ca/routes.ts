@@ -5,12 +5,8 @@ import { answeredHere, featureRoutes, sharing, type FeatureRoute } from '../../.
 import type { AgentCertificates } from './agent/certificates.ts'
 import type { CaContext } from './api/context.ts'
 import type * as handlers from './api/handlers.ts'
+import { agentRootsPath, configurationPath, intermediatePath, rootsPath, signPath } from './paths.ts'
 
-export const rootsPath = '/v1/connect/ca/roots'
-export const agentRootsPath = '/v1/agent/connect/ca/roots'
-export const configurationPath = '/v1/connect/ca/configuration'
-export const signPath = '/v1/internal/connect/ca/sign'
-export const intermediatePath = '/v1/internal/connect/ca/sign-intermediate'
 const leafPath = '/v1/agent/connect/ca/leaf/'
 
 const { get, put, post } = featureRoutes<typeof handlers, CaContext>()

@@ -1,19 +1,10 @@
 /** The leader's connections to Vault: one for the stored configuration, and others for those that are being tried. */
 import { BoundedMap } from '../../../base/bounded-map.ts'
-import type { Clock } from '../../../base/clock.ts'
 import { Listeners } from '../../../base/listeners.ts'
 import { exactText } from '../../../formats/exact-json.ts'
 import type { Config } from './configuration.ts'
+import type { VaultParts } from './vault/parts.ts'
 import type { Vault } from './vault/vault.ts'
-
-export interface VaultParts {
-  readonly clock: Clock
-  readonly wallNowMs: () => number
-  /** From `connect.ca_credential_dirs`. */
-  readonly credentialDirs: readonly string[]
-  /** From `connect.ca_config`. The files that it names may be read too. */
-  readonly initialConfig: unknown
-}
 
 export class Vaults {
   /** Notified when Vault fails to sign a leaf certificate. */

@@ -6,8 +6,8 @@ import { encodeJson } from '../../../../consul-json/encode.ts'
 import { createFollow, decodeJson, type FollowParts } from '../../../../follow/follow.ts'
 import { Replica, type ReplicaQuery } from '../../../../follow/replica.ts'
 import { indexIn, type ApiReply } from '../../../../ports/request.ts'
+import { agentRootsPath } from '../paths.ts'
 import { roots, type Roots } from '../records.ts'
-import { agentRootsPath } from '../routes.ts'
 import { currentRoots, untilRemovalMs } from '../validity.ts'
 
 export interface RootsCopy {

@@ -10,8 +10,8 @@ import { decodeJson } from '../../../../follow/follow.ts'
 import { apiRequest, replyOf, type ApiHandler, type ApiReply } from '../../../../ports/request.ts'
 import type { Tools } from '../../../../ports/tools.ts'
 import { parseServiceUri } from '../../names.ts'
+import { signPath } from '../paths.ts'
 import { leaf, type Leaf } from '../records.ts'
-import { signPath } from '../routes.ts'
 import type { KnownRoots } from './known-roots.ts'
 
 export interface LeafParts extends Tools {

@@ -11,8 +11,8 @@ import {
   vaultSettingsIn,
   type AuthMethod,
 } from '../vault-configuration.ts'
-import type { VaultParts } from '../vaults.ts'
 import type { VaultRequest } from './client.ts'
+import type { VaultParts } from './parts.ts'
 
 type Permitted = Pick<VaultParts, 'credentialDirs' | 'initialConfig'>
 

@@ -1,9 +1,9 @@
 /** Keeps a Vault token valid: renews it at half of its lifetime, and logs in again when renewal no longer works. */
 import type { Condition } from '../../../../domain/condition.ts'
 import type { VaultSettings } from '../vault-configuration.ts'
-import type { VaultParts } from '../vaults.ts'
 import { VaultClient, type VaultReply, type VaultRequest } from './client.ts'
 import { loginWith } from './login.ts'
+import type { VaultParts } from './parts.ts'
 
 interface Lease {
   readonly token: string

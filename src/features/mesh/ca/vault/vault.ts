@@ -15,8 +15,8 @@ import { joinPem } from '../records.ts'
 import type { Authority } from '../tables.ts'
 import { handshakeProblem, type Path } from '../trial.ts'
 import { needsEngine, vaultProblem, vaultSettingsIn } from '../vault-configuration.ts'
-import type { VaultParts } from '../vaults.ts'
 import { PkiEngine, secondsOf } from './engine.ts'
+import type { VaultParts } from './parts.ts'
 import { VaultSession } from './session.ts'
 
 interface LeafRequest extends ProvenKey {
