@@ -168,7 +168,7 @@ groups:
         annotations:
           summary: 'A certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}'
 
-  # Remove this group if you do not run "proconsul snapshot agent": see docs/backups.md.
+  # Remove this group if you do not run "proconsul snapshot agent": see docs/recovery.md.
   - name: proconsul-backups
     rules:
       - alert: ProconsulBackupTooOld

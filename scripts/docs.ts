@@ -25,17 +25,9 @@ import { remedies } from './remedies.ts'
 import { settingSections } from './settings-table.ts'
 
 /** Pages with generated parts. */
-export const pages = [
-  'cli',
-  'conditions',
-  'configuration',
-  'endpoints',
-  'errors',
-  'filters',
-  'metrics',
-  'backups',
-  'mesh/proxy',
-].map((name) => join(import.meta.dirname, `../docs/${name}.md`))
+export const pages = ['cli', 'conditions', 'configuration', 'endpoints', 'errors', 'filters', 'metrics'].map(
+  (name) => join(import.meta.dirname, `../docs/${name}.md`),
+)
 
 /** Files that are generated as a whole, by their paths in the repository. */
 export const generatedFiles: ReadonlyMap<string, string> = new Map([

@@ -98,9 +98,9 @@ export const remedies: Readonly<Record<FailureCode, string>> = {
     'Check the secret that was sent: no token has it, or it was deleted or has expired.',
   'api.busy': 'Nothing was changed. Try again, and close connections that you no longer need.',
   'mesh.sign-rate':
-    'Agents retry automatically. If the error persists, raise `CSRMaxPerSecond` in the [CA configuration](mesh/certificates.md#configuration).',
+    'Agents retry automatically. If the error persists, raise `CSRMaxPerSecond` in the [CA configuration](encryption.md#the-meshs-ca).',
   'mesh.needs-proof':
-    'Send a signing request, which [Vault](mesh/vault.md) requires. Agents do that by themselves.',
+    'Send a signing request, which [Vault](encryption.md#vault-as-the-ca) requires. Agents do that by themselves.',
   'service.id-ambiguous':
     'Give each instance and check its own ID, or send the request from its host. See [which instance a request reaches](hosts-without-an-agent.md#which-instance-a-request-reaches).',
   'service.id-taken':

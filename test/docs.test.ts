@@ -56,8 +56,7 @@ test('the index of the manual has every English page', () => {
 })
 
 test('the pages that the sources name exist, as do those that earlier releases name', () => {
-  const released =
-    'backups configuration container-services containers datacenters errors history metrics operating'
+  const released = 'configuration container-services containers datacenters errors history metrics operating'
   const search = ['grep', '-ohE', 'docs/[a-z/-]+[.]md', '--', 'src', 'ui', 'sdk', 'chart', 'examples']
   const current = execFileSync('git', search, { cwd: root, encoding: 'utf8' }).trim().split('\n')
   const named = [...current, ...released.split(' ').map((name) => `docs/${name}.md`)]

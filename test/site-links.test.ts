@@ -13,7 +13,7 @@ test.each([
   ['../../LICENSE', undefined, { source: 'LICENSE' }],
   ['../../LICENSE', 'https://example.com/main', 'https://example.com/main/LICENSE'],
 ])('on the site, %s with the source URL %s leads to %s', (href, sourceUrl, link) => {
-  expect(siteLink('docs/mesh/envoy.md', href, sourceUrl)).toEqual(link)
+  expect(siteLink('docs/mesh/transparent.md', href, sourceUrl)).toEqual(link)
 })
 
 test.each(['absent.md', 'dns.md#absent', '#absent', '../src/absent.ts'])(

@@ -51,7 +51,7 @@ function securityOf(config: AgentConfig): PortSecurity {
     return {
       summary: 'open to everyone, not encrypted',
       advice:
-        "secure a new cluster with 'proconsul keygen -cluster' and -cluster-key-file; in a running one, set encrypt on all agents; see docs/deploying.md",
+        "secure a new cluster with 'proconsul keygen -cluster' and -cluster-key-file; in a running one, set encrypt on all agents; see docs/secured-cluster.md",
     }
   }
   if (!config.gossip.encryptVerifyIncoming) {

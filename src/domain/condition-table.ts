@@ -160,7 +160,7 @@ export const conditionTable = {
     'The disk that holds the Raft log has stalled. The server steps down as leader, serves DNS and stale reads, and resumes when the disk recovers',
     'Repair the storage',
   ),
-  'disk-low': action('The disk is [nearly full](reference/operating.md#disk)', 'Free up disk space'),
+  'disk-low': action('The disk is [nearly full](operating.md#disk-and-memory)', 'Free up disk space'),
   'disk-short': action(
     'The disk has too little space for the state. The server is considered unhealthy and transfers leadership. [The quota](operating.md#the-quota) is lowered only if a quorum needs it',
     'Free up disk space',
@@ -178,7 +178,7 @@ export const conditionTable = {
     'Give it more memory, or stop it and run `proconsul force-leave`',
   ),
   'clock-differs': action(
-    "The server's [clock](reference/operating.md#clocks) differs from other servers by more than a minute. If those form a majority and agree, it transfers leadership and postpones deleting expired data",
+    "The server's [clock](operating.md#clocks) differs from other servers by more than a minute. If those form a majority and agree, it transfers leadership and postpones deleting expired data",
     'Correct the clock, and run NTP',
   ),
   'quota-near': action(
@@ -275,7 +275,7 @@ export const conditionTable = {
     'Remove overrides that are no longer needed',
   ),
   'auth-method-off': action(
-    'Nobody can log in with an [`oidc` auth method](logins.md#log-in-with-your-identity-provider): it was stored by a release without OIDC',
+    'Nobody can log in with an [`oidc` auth method](access-control.md#log-in-with-your-identity-provider): it was stored by a release without OIDC',
     'Raise the level. Otherwise check its binding rules, then run `proconsul acl auth-method update -name=NAME`, or delete it',
   ),
 
@@ -366,15 +366,15 @@ export const conditionTable = {
     'Remove entries that are no longer needed',
   ),
   'unusable-config-entries': action(
-    'A stored [config entry](mesh/entries.md#validation) would be rejected if it were written now',
+    'A stored [config entry](mesh-traffic.md#config-entries) would be rejected if it were written now',
     'Correct or delete the named entry',
   ),
   'mesh-gateway-modes-off': action(
-    '[Mesh gateway modes](mesh/mesh-gateways.md) that an earlier release stored are still switched off. Calls to other datacenters still bypass the gateways',
+    '[Mesh gateway modes](mesh-traffic.md#mesh-gateways) that an earlier release stored are still switched off. Calls to other datacenters still bypass the gateways',
     'Start the gateways and send `PUT /v1/connect/mesh-gateway-modes`, or remove the modes',
   ),
   'mesh-authority': action(
-    'The leader cannot create the CA, sync with the primary datacenter or [use Vault](mesh/vault.md#when-vault-is-sealed-or-unreachable), or the CA key is missing. Calls continue with the leaf certificates that agents already have',
+    'The leader cannot create the CA, sync with the primary datacenter or [use Vault](encryption.md#vault-as-the-ca), or the CA key is missing. Calls continue with the leaf certificates that agents already have',
     'Fix the cause in the message',
   ),
   'mesh-leaf-expiring': action(
@@ -392,38 +392,38 @@ export const conditionTable = {
   ),
   'mesh-root-expiring': action(
     'The root certificate expires within 90 days, or within a third of its lifetime if that is less',
-    '[Rotate the root](mesh/certificates.md#rotate-the-root); rotation is never automatic',
+    '[Rotate the root](encryption.md#rotate-the-root); rotation is never automatic',
   ),
   'mesh-certificate-expiring': action(
-    "[A certificate that you supply](mesh/certificates.md#expiry-warnings), such as a gateway's, expires within 30 days, or within a fifth of its lifetime if that is less",
+    "[A certificate that you supply](encryption.md#rotate-the-root), such as a gateway's, expires within 30 days, or within a fifth of its lifetime if that is less",
     'Renew the certificate in the entry or file that the message names',
   ),
   'mesh-root-not-valid': action(
     'The root certificate is not valid yet, because the leader that created it had a wrong clock',
-    'Correct the clock, and [rotate the root](mesh/certificates.md#rotate-the-root)',
+    'Correct the clock, and [rotate the root](encryption.md#rotate-the-root)',
   ),
   'mesh-root-unusable': action(
-    'Some proxies cannot use [the root certificate](mesh/certificates.md#your-own-root) stored by an earlier release or by Consul',
-    '[Rotate the root](mesh/certificates.md#rotate-the-root)',
+    'Some proxies cannot use [the root certificate](encryption.md#your-own-root) stored by an earlier release or by Consul',
+    '[Rotate the root](encryption.md#rotate-the-root)',
   ),
   'mesh-vault-token-expiring': action(
     'The Vault token cannot be renewed, and has less than a week and less than a third of its lifetime left',
-    '[Configure](mesh/vault.md#set-it-up) a new token',
+    '[Configure](encryption.md#vault-as-the-ca) a new token',
   ),
   'mesh-vault-unused': action(
     "This server's configuration file specifies Vault, but the cluster uses another CA",
-    '[Switch to Vault](mesh/vault.md#set-it-up), or correct the file',
+    '[Switch to Vault](encryption.md#vault-as-the-ca), or correct the file',
   ),
   'mesh-route-unserved': action(
-    "An API gateway is not serving a route that refers to it, or [one of that route's rules](mesh/api-gateway.md#status)",
+    "An API gateway is not serving a route that refers to it, or [one of that route's rules](mesh-traffic.md#api-gateways)",
     "Fix the cause in the message, such as a service's protocol, or delete the route",
   ),
   'grpc-channel-refused': action(
-    'In the last five minutes, a program has used `xds:///` [on a host outside the namespace `default`](mesh/grpc.md#hosts-in-a-namespace), or on one that needs a namespace. Its calls fail',
+    'In the last five minutes, a program has used `xds:///` [on a host outside the namespace `default`](mesh.md#proxyless-grpc), or on one that needs a namespace. Its calls fail',
     'Use DNS, or write its bootstrap file with `connect grpc-bootstrap -namespace=default` if it should call `default`',
   ),
   'proxy-rejected': action(
-    "[A proxy](mesh/proxy-status.md) has rejected an update. If it rejected a service's authorization or TLS rules, that service is closed",
+    "[A proxy](troubleshooting.md#proxy-status) has rejected an update. If it rejected a service's authorization or TLS rules, that service is closed",
     'Correct the entry or the registration that causes it',
   ),
 
@@ -463,7 +463,7 @@ export const conditionTable = {
   ),
   'proxy-closed': action(
     'A proxy refuses calls, because it cannot apply an Envoy extension or a raw listener that came from Consul',
-    '[Replace and remove it](mesh/entries.md#migrating-from-consul)',
+    '[Replace and remove it](moving-from-consul.md#migrate-a-service-mesh)',
   ),
   'proxy-deregistered': action(
     'An Envoy proxy is still running after it was deregistered, and keeps its last rules',

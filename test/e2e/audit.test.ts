@@ -1,4 +1,4 @@
-/** The promises of docs/audit-log.md that involve several agents, real endpoints or files. */
+/** The promises of "Audit log" in docs/access-control.md that involve several agents, real endpoints or files. */
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'

@@ -1,4 +1,4 @@
-/** docs/deploying.md and then docs/secured-cluster.md, with their own commands. Each host has a folder of its own. */
+/** docs/secured-cluster.md, with its own commands. Each host has a folder of its own. */
 import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
@@ -9,10 +9,8 @@ import { findProgram } from '../support/find-program.ts'
 import { claimNet } from '../support/loopback-net.ts'
 import { shellExamples } from '../support/shell-examples.ts'
 
-const commands = ['deploying.md', 'secured-cluster.md'].flatMap((name) => {
-  const page = readFileSync(join(import.meta.dirname, '../../docs', name), 'utf8')
-  return shellExamples(page, name).map(({ command }) => command)
-})
+const page = readFileSync(join(import.meta.dirname, '../../docs/secured-cluster.md'), 'utf8')
+const commands = shellExamples(page, 'secured-cluster.md').map(({ command }) => command)
 const directory = mkdtempSync(join(tmpdir(), 'proconsul-deploying-'))
 const net = await claimNet()
 /** The last part of each host's address. */
@@ -38,10 +36,10 @@ function copy(file: string, from: Host, targets: readonly Host[], name = file): 
   for (const target of targets) copyFileSync(join(homeOf(from), file), join(homeOf(target), name))
 }
 
-/** The first command of the pages that matches, as it reads on this host. */
+/** The first command of the page that matches, as it reads on this host. */
 function commandFor(host: Host, pattern: RegExp): string {
   const found = commands.find((command) => pattern.test(command))
-  if (found === undefined) throw new ReferenceError(`the pages have no command like ${String(pattern)}`)
+  if (found === undefined) throw new ReferenceError(`the page has no command like ${String(pattern)}`)
   return found
     .replaceAll('127.0.0.1', addressOf(host))
     .replaceAll('10.0.0.', `${net}.`)
@@ -49,7 +47,7 @@ function commandFor(host: Host, pattern: RegExp): string {
     .replaceAll('/var/lib/proconsul', join(homeOf(host), 'data'))
 }
 
-/** Runs a command of the pages, or a text. On a server, it has the operator's token. */
+/** Runs a command of the page, or a text. On a server, it has the operator's token. */
 async function type(host: Host, command: RegExp | string): Promise<string> {
   const login =
     host.includes('web') || host === 'peer' ? '' : commandFor(host, /^export CONSUL_HTTP_TOKEN_FILE/)

@@ -1,4 +1,4 @@
-/** The commands that `docs/logins.md` shows for jobs of a GitLab server, as they are written there. */
+/** The commands that `docs/access-control.md` shows for jobs of a GitLab server, as they are written there. */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
@@ -9,7 +9,7 @@ import { eventually } from '../support/eventually.ts'
 import { claimNet } from '../support/loopback-net.ts'
 
 const net = await claimNet()
-const page = readFileSync(join(import.meta.dirname, '../../docs/logins.md'), 'utf8')
+const page = readFileSync(join(import.meta.dirname, '../../docs/access-control.md'), 'utf8')
 const [, section = ''] = page.split('## Log in with a JWT')
 const [setUp = '', inTheJob = ''] = Array.from(section.matchAll(/^```\n([^]*?)^```$/gm), ([, text]) => text)
 

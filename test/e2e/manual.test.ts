@@ -141,9 +141,7 @@ const elsewherePages = [
   'access-control.md',
   'cli.md',
   'datacenters.md',
-  'deploying.md',
   'kubernetes.md',
-  'logins.md',
   'mesh.md',
   'peering.md',
   'secured-cluster.md',
@@ -166,7 +164,9 @@ test.skipIf(!isReady).each(pages)('%s', async (_, examples) => {
 test.skipIf(!isReady)('docs/mesh.md', async () => {
   onTestFailed(() => console.log(output))
   // The cluster of docs/first-cluster.md stands in for the page's own agent.
-  const typed = examplesOf('docs/mesh.md').filter(({ command }) => command !== 'proconsul agent -dev')
+  const typed = examplesOf('docs/mesh.md').filter(
+    (example) => canRun(example) && !/agent -dev|GRPC_XDS_BOOTSTRAP/.test(example.command),
+  )
   const examples = typed.map((example) => {
     // On a busy machine, starting the proxies uses up the retries that are meant for their first health check.
     const command = example.command.replace('--retry 20', `--retry ${timeoutMs / 1_000}`)

@@ -1,5 +1,5 @@
-/** Client agents change their cluster under ACLs, by docs/replacing-a-cluster.md and docs/recovery.md. */
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+/** Client agents change their cluster under ACLs, by docs/recovery.md. */
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { afterEach, beforeEach, expect, onTestFailed, onTestFinished, test } from 'vitest'
@@ -8,9 +8,10 @@ import { AgentProcess, proconsul, run } from '../support/agent-process.ts'
 import { DnsClient } from '../support/dns-client.ts'
 import { eventually } from '../support/eventually.ts'
 import { claimNet } from '../support/loopback-net.ts'
+import { recoverySection } from '../support/recovery-steps.ts'
 
 const net = await claimNet()
-const guide = readFileSync(join(import.meta.dirname, '../../docs/replacing-a-cluster.md'), 'utf8')
+const guide = recoverySection('Replace a whole cluster')
 const [root, hostToken] = [crypto.randomUUID(), crypto.randomUUID()]
 const agents: AgentProcess[] = []
 let folder: string

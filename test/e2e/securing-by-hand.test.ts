@@ -1,4 +1,4 @@
-/** docs/reference/securing-by-hand.md with its own files and commands, including "A new server". */
+/** "Secure a cluster by hand" in docs/encryption.md, with its own files and the commands that it refers to. */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
@@ -10,9 +10,14 @@ import { claimNet } from '../support/loopback-net.ts'
 import { shellExamples } from '../support/shell-examples.ts'
 
 const read = (name: string): string => readFileSync(join(import.meta.dirname, '../../docs', name), 'utf8')
-const page = read('reference/securing-by-hand.md')
-const verification = read('deploying.md').replace(/^[^]*### 4\. Verify/, '')
-const commands = shellExamples(page + verification, 'the guide').map(({ command }) => command)
+const section = (name: string, heading: string): string =>
+  read(name)
+    .split(/^## /m)
+    .find((text) => text.startsWith(heading)) ?? ''
+const page = section('encryption.md', 'Secure a cluster by hand')
+const tokens = section('access-control.md', 'Enable ACLs in a running cluster')
+const verification = section('secured-cluster.md', '4. Verify')
+const commands = shellExamples(page + tokens + verification, 'the guide').map(({ command }) => command)
 const [serverFile = '', clientFile = ''] = [...page.matchAll(/^```hcl\n([^]*?)^```$/gm)].map(
   ([, text]) => text,
 )
@@ -63,8 +68,8 @@ const startServer = (number: number): Promise<AgentProcess> =>
   start(number + 3, `consul-${number}`, serverFile.replaceAll('consul-0', `consul-${(number - 1) % 3}`))
 
 async function giveToken(number: number): Promise<void> {
-  const words = { 'consul-1': `consul-${number}` }
-  const created = await eventually('a token is created', () => type(/agent consul-1/, number + 3, words))
+  const words = { 'web-1': `consul-${number}` }
+  const created = await eventually('a token is created', () => type(/agent web-1/, number + 3, words))
   await type(/set-agent-token/, number + 3, { SECRET: secretIn(created) })
 }
 

@@ -223,7 +223,7 @@ test('a machine that is cut off during writes starts the agent again, with every
   expect(acknowledged().filter((key) => !kept.has(key))).toEqual([])
 })
 
-const guide = readFileSync(join(import.meta.dirname, '../../docs/deploying.md'), 'utf8')
+const guide = readFileSync(join(import.meta.dirname, '../../docs/secured-cluster.md'), 'utf8')
 const [serverFile = '', installation = '', hostFile = ''] = [
   ...guide.replace(/^[^]*^## Run the agents as a service$/m, '').matchAll(/^```\w*\n([^]*?)^```$/gm),
 ].map(([, text]) => text)

@@ -1,4 +1,4 @@
-/** Nomad's workloads log in with their identities, set up as `docs/logins.md` says, with default policy `deny`. */
+/** Nomad's workloads log in with their identities, set up as `docs/access-control.md` says, with default policy `deny`. */
 import { randomUUID } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'

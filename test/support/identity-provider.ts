@@ -113,7 +113,7 @@ export class IdentityProvider {
 
   /** Runs the commands of the manual, as they are written there, with this provider and the page of this agent. */
   async setUp({ host, api }: AgentProcess, management: string): Promise<void> {
-    const manual = readFileSync(join(import.meta.dirname, '../../docs/logins.md'), 'utf8')
+    const manual = readFileSync(join(import.meta.dirname, '../../docs/access-control.md'), 'utf8')
     const [, commands = ''] =
       /^## Log in with your identity provider$[^]*?^```\n([^]*?)^```$/m.exec(manual) ?? []
     const script = commands

@@ -69,7 +69,7 @@ export const proxyNotes = {
   Mode: 'Empty or `direct`.',
   MutualTLSMode: 'Empty or `strict`.',
   Config:
-    'Settings of the proxy, such as `protocol`; see [Envoy](../mesh/envoy.md) and [the built-in proxy](../mesh/proxy.md).',
+    'Settings of the proxy, such as `protocol`; see [Envoy](../mesh.md#envoy) and [the built-in proxy](../mesh.md#choose-a-proxy).',
   MeshGateway: 'How calls reach other datacenters.',
   Expose: 'Paths without mutual TLS.',
   AccessLogs: 'The log of requests.',
@@ -77,7 +77,7 @@ export const proxyNotes = {
 
 export const proxy = exchanged(
   'ServiceProxy',
-  'The settings of a [sidecar](../mesh/sidecars.md) or gateway.',
+  'The settings of a [sidecar](../mesh.md#sidecars) or gateway.',
   records.serviceProxy,
   {
     ...proxyNotes,

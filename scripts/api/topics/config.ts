@@ -77,7 +77,7 @@ export const config: Topic = {
   name: 'config',
   title: 'Config entries',
   introduction:
-    '[Config entries](../mesh/entries.md) define the protocols, [routing](../mesh/routing.md) and [gateways](../mesh/gateways.md) of the service mesh.',
+    '[Config entries](../mesh-traffic.md#config-entries) define the protocols, [routing](../mesh-traffic.md#routing) and [gateways](../mesh-traffic.md#gateways) of the service mesh.',
   operations: [
     operation('setConfigEntry', 'PUT /v1/config', 'Write an entry', {
       details: 'Replaces the entry with the same kind and name.',

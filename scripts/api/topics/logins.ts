@@ -14,14 +14,14 @@ const method = returned(
     DisplayName: 'Shown on the login page.',
     MaxTokenTTL: 'The lifetime of its tokens.',
     TokenLocality: 'Where they are valid. Default: `local`.',
-    Config: 'The [settings of its type](../reference/logins.md).',
+    Config: 'The [settings of its type](../access-control.md#logins).',
   },
 )
 const AuthMethod = "The auth method's name."
 const rule = returned('BindingRule', 'Grants permissions to the logins that match.', records.bindingRule, {
   ID: 'Its UUID.',
   AuthMethod,
-  Selector: 'An [expression](../reference/logins.md) on the identity. Empty matches all.',
+  Selector: 'An [expression](../access-control.md#logins) on the identity. Empty matches all.',
   BindType: '`service`, `node`, `role`, `policy` or `templated-policy`.',
   BindName: 'What to grant. It may contain variables such as `${value.name}`.',
   'BindVars?': about(variables, 'For a templated policy.'),
@@ -46,7 +46,7 @@ export const logins: Topic = {
   name: 'logins',
   title: 'Logins',
   introduction:
-    'Workloads and people can [log in](../logins.md) to get a token. These endpoints return 401 until access control is enabled.',
+    'Workloads and people can [log in](../access-control.md#logins) to get a token. These endpoints return 401 until access control is enabled.',
   operations: [
     operation('login', 'POST /v1/acl/login', 'Log in', {
       body: object({ AuthMethod, BearerToken: 'The JWT that proves the identity.', ...meta }),

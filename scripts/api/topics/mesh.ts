@@ -83,7 +83,7 @@ const leaf = returned('LeafCertificate', 'The identity of a service.', ca.leaf, 
 const caConfiguration = model('CaConfiguration', 'The settings of the certificate authority.', {
   Provider: '`consul`, the built-in CA, or `vault`.',
   Config: freeForm(
-    'The settings of [the built-in CA](../mesh/certificates.md) or of [Vault](../mesh/vault.md). Secrets read as `hidden`; sending that keeps them.',
+    'The settings of [the built-in CA](../encryption.md#the-meshs-ca) or of [Vault](../encryption.md#vault-as-the-ca). Secrets read as `hidden`; sending that keeps them.',
   ),
   ...optional({
     State: orNull(labels('Ignored in writes.')),
@@ -113,7 +113,7 @@ const link = returned('GatewayService', 'A service that a gateway serves.', gate
 
 const proxyStatus = model(
   'ProxyStatus',
-  'The [state of a proxy](../mesh/proxy-status.md) or gRPC application on this agent.',
+  'The [state of a proxy](../troubleshooting.md#proxy-status) or gRPC application on this agent.',
   {
     ProxyID: 'Its ID.',
     Service: 'The service or gateway that it stands for.',
@@ -279,7 +279,7 @@ export const mesh: Topic = {
       returns: object({ Authorized: flag('Whether to accept it.'), Reason: 'What decided.' }, 'The verdict.'),
     }),
     operation('explainConnection', 'GET /v1/agent/connect/explain', 'Explain why a call works or fails', {
-      needs: 'that of [each thing that it examines](../mesh/explain.md)',
+      needs: 'that of [each thing that it examines](../troubleshooting.md#a-mesh-call-fails)',
       parameters: {
         ...call,
         ...optional({

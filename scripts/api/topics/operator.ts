@@ -130,7 +130,7 @@ export const operator: Topic = {
   name: 'operator',
   title: 'Servers and snapshots',
   introduction:
-    'For [operating](../operating.md), [backing up](../backups.md) and [recovering](../recovery.md) a cluster.',
+    'For [operating](../operating.md), [backing up](../recovery.md#backups) and [recovering](../recovery.md) a cluster.',
   operations: [
     operation('readLeader', 'GET /v1/status/leader', 'Find the leader', {
       returns: text('Its Raft address. Empty if there is none.'),

@@ -5,7 +5,7 @@ import type { FeatureOnServer, ServerPorts } from '../feature.ts'
 import { enrolmentRoutes } from './routes.ts'
 
 const reason =
-  'this cluster has no cluster key, and so no invitations or enrolled hosts; to set one up, see "proconsul keygen -cluster" and docs/deploying.md'
+  'this cluster has no cluster key, and so no invitations or enrolled hosts; to set one up, see "proconsul keygen -cluster" and docs/secured-cluster.md'
 
 const refuse = (): Promise<never> => Promise.reject(failure('api.not-found', { reason }))
 

@@ -1,4 +1,4 @@
-/** Tries the opposite of what `docs/access-control.md` and its reference promise, with real tokens and policies. */
+/** Tries the opposite of what `docs/access-control.md` promises, with real tokens and policies. */
 import { readFileSync } from 'node:fs'
 import { beforeEach, expect, test } from 'vitest'
 import { aPolicy } from '../../state/builders.ts'

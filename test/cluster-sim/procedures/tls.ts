@@ -1,4 +1,4 @@
-/** Clusters that are secured by hand, by docs/deploying.md. */
+/** Clusters that are secured by hand, by docs/encryption.md. */
 import { expect } from 'vitest'
 import { newKeyPair } from '../../../src/net/tls/keys.ts'
 import { createCertificate } from '../../../src/rpc/certificate.ts'

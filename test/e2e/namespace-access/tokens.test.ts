@@ -287,7 +287,7 @@ describe('the policies of the manual', () => {
   })
 
   test('the snapshot agent registers, takes its lock and saves a backup', async () => {
-    const token = await cluster.tokenWith(excerpt('backups.md', /^acl = "write"\n[^`]*/m))
+    const token = await cluster.tokenWith(excerpt('recovery.md', /^acl = "write"\n[^`]*/m))
     const folder = mkdtempSync(join(tmpdir(), 'proconsul-backup-policy-'))
     const flags = [`-local-path=${folder}`, `-http-addr=${server.host}:8500`, `-token=${token}`]
     const agent = spawn(proconsul, ['snapshot', 'agent', ...flags], { stdio: 'ignore' })

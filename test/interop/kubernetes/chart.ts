@@ -381,7 +381,7 @@ export function testChart(apiServer: () => ApiServer): void {
       subjects: [{ kind: 'Group', name: 'system:unauthenticated' }],
     })
     const given = JSON.parse(
-      /-type=jwt .*?\n(.*?)\nEND/s.exec(read('docs/reference/logins.md'))?.[1] ?? '',
+      /-name=k8s -type=jwt .*?\n(.*?)\nEND/s.exec(read('docs/access-control.md'))?.[1] ?? '',
     ) as object
     const Config = { ...given, OIDCDiscoveryURL: apiServer().url, OIDCDiscoveryCACert: apiServer().ca }
     const world = aclWorld()

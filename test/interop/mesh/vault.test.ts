@@ -31,7 +31,7 @@ const traffic = new Traffic()
 let proxy: ProxyProcess | undefined
 let appRole: Readonly<Record<string, string>> = {}
 
-const manual = readFileSync(join(import.meta.dirname, '../../../docs/mesh/vault.md'), 'utf8')
+const manual = readFileSync(join(import.meta.dirname, '../../../docs/encryption.md'), 'utf8')
 const [policy, toLeave] = [...manual.matchAll(/```hcl\n(path [^`]+)```/g)].map(([, text]) => text)
 
 /** Each opens a connection, and so needs a handshake between the proxies. */

@@ -1,4 +1,4 @@
-/** Where a call through the mesh ends: docs/mesh/routing.md, intentions.md, gateways.md and api-gateway.md. */
+/** Where a call through the mesh ends: docs/mesh.md and docs/mesh-traffic.md. */
 import {
   instanceIds,
   instances,

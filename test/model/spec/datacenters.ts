@@ -1,4 +1,4 @@
-/** Where a call from `east` ends whose service fails over to `west`: docs/mesh/mesh-gateways.md. */
+/** Where a call from `east` ends whose service fails over to `west`: docs/mesh-traffic.md. */
 export const datacenters = ['east', 'west'] as const
 export type Datacenter = (typeof datacenters)[number]
 

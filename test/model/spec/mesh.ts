@@ -182,7 +182,7 @@ export function referencesIn({ resolvers, splitters, routers }: Stored): Referen
   )
 }
 
-/** "Validation" in docs/mesh/routing.md. */
+/** A write that would break a route is rejected: docs/mesh-traffic.md. */
 function isBroken(mesh: Mesh): boolean {
   const { intentions, resolvers, splitters, routers } = mesh
   const withPermissions = Object.keys(intentions).filter((key) => Array.isArray(intentions[key]))

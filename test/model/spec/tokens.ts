@@ -1,4 +1,4 @@
-/** What goes on after a token was deleted: docs/reference/access-control.md and docs/mesh/grpc.md. */
+/** What goes on after a token was deleted: docs/access-control.md and docs/troubleshooting.md. */
 import type { Status } from './world.ts'
 
 /** Each has one instance, which registered at the agent with a token of its own. */

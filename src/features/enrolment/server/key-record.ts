@@ -32,7 +32,7 @@ export function checkKeys({ needed, replaced }: KeyRecord, given: readonly strin
 
 export const openDataRefusal = (dataDir: string): Error =>
   refusal(
-    `${dataDir} belongs to a cluster without a cluster key, which cannot be secured in place; remove the key, or move to a new cluster as in docs/replacing-a-cluster.md`,
+    `${dataDir} belongs to a cluster without a cluster key, which cannot be secured in place; remove the key, or see "Replace a whole cluster" in docs/recovery.md`,
   )
 
 const refusal = (reason: string): Error => failure('agent.cannot-start', { reason })
