@@ -337,6 +337,21 @@ test('only one folder uses private or experimental parts of Node.js', () => {
   expect([...new Set(folders)]).toEqual(['src/system/node-internals'])
 })
 
+/** Each of these has one implementation. `except` names the files that have a reason to differ. */
+const retiredIdioms: readonly { idiom: RegExp; use: string; except: readonly string[] }[] = [
+  {
+    idiom: /new AbortController\(/,
+    use: 'a Cancellation and its signal',
+    except: ['src/base/cancellation.ts', 'src/cli/'],
+  },
+  { idiom: /onCancel\(\(\) => [\w.#]+\.abort\(/, use: 'the signal of the Cancellation', except: [] },
+]
+
+test.each(retiredIdioms)('instead of $idiom, use $use', ({ idiom, except }) => {
+  const others = sources.filter((file) => !except.some((path) => file.startsWith(path)))
+  expect(others.filter((file) => idiom.test(read(file)))).toEqual([])
+})
+
 test('files have at most 500 lines, and folders have a clear purpose', () => {
   const files = execFileSync('git', ['ls-files', '*.ts', '*.mjs', ':!ui/api.d.ts'], {
     cwd: root,

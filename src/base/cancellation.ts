@@ -4,9 +4,17 @@ export class Cancellation {
   /** Most requests never have a second listener, and so need no set. */
   #first: (() => void) | undefined
   #listeners: Set<() => void> | undefined
+  #controller: AbortController | undefined
 
   get cancelled(): boolean {
     return this.#cancelled
+  }
+
+  /** For Node.js and libraries. Created on first use, because most requests never need one. */
+  get signal(): AbortSignal {
+    this.#controller ??= new AbortController()
+    if (this.#cancelled) this.#controller.abort()
+    return this.#controller.signal
   }
 
   /**
@@ -29,9 +37,12 @@ export class Cancellation {
     return () => listeners.delete(run)
   }
 
-  cancel(): void {
+  /** `reason` becomes that of the signal. */
+  cancel(reason?: Error): void {
     if (this.#cancelled) return
     this.#cancelled = true
+    if (reason) this.#controller ??= new AbortController()
+    this.#controller?.abort(reason)
     const [first, listeners] = [this.#first, this.#listeners]
     this.#first = this.#listeners = undefined
     first?.()

@@ -216,11 +216,9 @@ export class AgentApi {
 
   /** For code that also runs inside an agent. Requests use the command's token. */
   readonly handler: ApiHandler = async ({ method, path, query, body, cancellation }) => {
-    const stop = new AbortController()
-    const forget = cancellation.onCancel(() => stop.abort())
     try {
       const whole = [query, encodeQuery(this.#scope)].filter(Boolean).join('&')
-      const options = { query: whole, signal: stop.signal, ...(body.length > 0 && { body }) }
+      const options = { query: whole, signal: cancellation.signal, ...(body.length > 0 && { body }) }
       const response = await this.#request(method, path, options)
       const headers = Object.entries(response.headers).map(([name, value]): [string, string] => [
         name.replace(/\b[a-z]/g, (letter) => letter.toUpperCase()),
@@ -229,8 +227,6 @@ export class AgentApi {
       return { ...response, headers: Object.fromEntries(headers) }
     } catch (error) {
       return replyOf(error)
-    } finally {
-      forget()
     }
   }
 

@@ -21,3 +21,19 @@ test.each([
   cancellation.cancel()
   expect(called).toBe(expected)
 })
+
+test.each(['before', 'after'])('a signal that is taken %s the cancellation is aborted', (when) => {
+  const cancellation = new Cancellation()
+  const early = when === 'before' ? cancellation.signal : undefined
+  expect(early?.aborted).not.toBe(true)
+  cancellation.cancel()
+  expect((early ?? cancellation.signal).aborted).toBe(true)
+})
+
+test('the signal keeps the first reason, also if it is taken later', () => {
+  const cancellation = new Cancellation()
+  const reason = new Error('too slow')
+  cancellation.cancel(reason)
+  cancellation.cancel(new Error('stopped'))
+  expect(cancellation.signal.reason).toBe(reason)
+})

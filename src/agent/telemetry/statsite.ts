@@ -1,5 +1,6 @@
 /** Sends metrics to a statsite daemon: the statsd format over a persistent connection. */
 import type { Socket } from 'node:net'
+import { Cancellation } from '../../base/cancellation.ts'
 import { dial } from '../../net/dial/connect.ts'
 import type { Address } from '../../base/address.ts'
 import type { MetricReport } from '../../ports/metrics.ts'
@@ -11,7 +12,7 @@ const unreadBytesMax = 1_048_576
 /** Metrics are lost while the daemon is down; the next interval tries again. */
 export class StatsiteSender {
   readonly #address: Address
-  readonly #closing = new AbortController()
+  readonly #closing = new Cancellation()
   #socket: Promise<Socket | undefined> | undefined
 
   constructor(address: Address) {
@@ -27,7 +28,7 @@ export class StatsiteSender {
   }
 
   close(): void {
-    this.#closing.abort()
+    this.#closing.cancel()
     void this.#socket?.then((socket) => socket?.end())
   }
 

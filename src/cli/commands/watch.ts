@@ -125,12 +125,10 @@ class Handlers {
 
   /** Resolves with the exit code. */
   async follow(query: WatchQuery, api: AgentApi): Promise<number> {
-    const stopped = new AbortController()
-    this.#cancellation.onCancel(() => stopped.abort())
     const stop = (): void => this.#cancellation.cancel()
     passSignals(this.#cli, () => this.#running, stop)
     await followWatch(query, {
-      follow: createFollow({ handler: (request) => ask(api, request, stopped.signal) }),
+      follow: createFollow({ handler: (request) => ask(api, request, this.#cancellation.signal) }),
       cancellation: this.#cancellation,
       report: (update) => (this.#words.length === 0 ? this.#print(update) : this.#run(update, api)),
       failed: ({ message }, retryMs) =>

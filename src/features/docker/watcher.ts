@@ -5,6 +5,7 @@ import {
   EngineRefusal,
   sendToEngine,
 } from '../../agent/local/docker-engine.ts'
+import { Cancellation } from '../../base/cancellation.ts'
 import type { Clock } from '../../base/clock.ts'
 import { type Ending, isExitCode } from '../../domain/ending.ts'
 import type { Stop } from '../../base/stop.ts'
@@ -78,7 +79,7 @@ export class ContainerWatcher {
   /** Undefined unless the engine is Podman. */
   #podman: PodmanPoll | undefined
   #connectedAtMs = 0
-  #connection = new AbortController()
+  #connection = new Cancellation()
   #hasListed = false
   #cancelTimer: Stop = () => {}
 
@@ -94,7 +95,7 @@ export class ContainerWatcher {
   }
 
   #disconnect(): void {
-    this.#connection.abort()
+    this.#connection.cancel()
     this.#cancelTimer()
     this.#podman?.stop()
     this.#hasListed = false
@@ -103,7 +104,7 @@ export class ContainerWatcher {
 
   /** Subscribes before it lists, so that no change falls between the two. */
   async #connect(): Promise<void> {
-    this.#connection = new AbortController()
+    this.#connection = new Cancellation()
     const { signal } = this.#connection
     // Some Podman releases send no response until the first event. If the engine hangs, the list request fails too.
     const cancel = this.#parts.clock.after(requestTimeoutMs, () => signal.aborted || this.#follow(true))
@@ -142,12 +143,12 @@ export class ContainerWatcher {
 
   /** Aborts the request if it takes too long, or when the connection ends. */
   async #request<T>(send: (signal: AbortSignal) => Promise<T>): Promise<T> {
-    const timeout = new AbortController()
-    const cancel = this.#parts.clock.after(requestTimeoutMs, () => timeout.abort())
+    const timeout = new Cancellation()
+    const cancel = this.#parts.clock.after(requestTimeoutMs, () => timeout.cancel())
     try {
       return await send(AbortSignal.any([this.#connection.signal, timeout.signal]))
     } catch (error) {
-      throw timeout.signal.aborted ? new Error(`no response within ${requestTimeoutMs / 1_000} s`) : error
+      throw timeout.cancelled ? new Error(`no response within ${requestTimeoutMs / 1_000} s`) : error
     } finally {
       cancel()
     }

@@ -93,8 +93,6 @@ export class ApiServer {
     limit: number,
   ): AsyncIterable<Buffer> {
     const { method = 'GET', json, timeoutMs = requestMs, cancellation } = asking
-    const ending = new AbortController()
-    const forget = cancellation.onCancel(() => ending.abort())
     try {
       const { server, headers, client } = await this.#connect()
       const request = {
@@ -103,7 +101,7 @@ export class ApiServer {
         headers,
         ...(json && { json }),
         timeoutMs,
-        signal: ending.signal,
+        signal: cancellation.signal,
       }
       const { status, body } = await this.#open(client, request, cancellation)
       if (status >= 300) throw new ApiServerError(status, (await readBody(body, 65_536)).toString())
@@ -117,8 +115,6 @@ export class ApiServer {
       this.#hasFailed ||=
         !cancellation.cancelled && (!(error instanceof ApiServerError) || error.status === 401)
       throw error
-    } finally {
-      forget()
     }
   }
 

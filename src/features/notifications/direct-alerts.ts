@@ -55,7 +55,6 @@ interface Alert {
 export class DirectAlerts {
   readonly #parts: DirectParts
   readonly #running = new Cancellation()
-  readonly #aborting = new AbortController()
   readonly #alerts = new Map<string, Alert>()
   readonly #sinceMs = new Map<Code, number>()
   /** Servers may have alerted before this one started, or while it had no leader, and may be gone by now. */
@@ -72,7 +71,6 @@ export class DirectAlerts {
         this.#look()
     }
     void run()
-    this.#running.onCancel(() => this.#aborting.abort())
     return () => this.#running.cancel()
   }
 
@@ -168,7 +166,7 @@ export class DirectAlerts {
       const attempt = {
         datacenter: registry.datacenter,
         index: registry.state.applied,
-        signal: this.#aborting.signal,
+        signal: this.#running.signal,
       }
       await send(watch, message, { ...attempt, nowMs: registry.nowMs(), isShort: alert.failures >= 3 })
       Object.assign(alert, { isOpen: !hasEnded, failures: 0, unsent: undefined })

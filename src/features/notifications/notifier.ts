@@ -114,18 +114,14 @@ export class Notifier {
         isShort: false,
       }
       const about = { Name: watch.name, Receiver: receiverOf(watch.handler) }
-      const aborting = new AbortController()
-      const forget = this.#cancellation.onCancel(() => aborting.abort())
       try {
         return {
           ...about,
           Accepted: true,
-          Answer: await send(watch, message, { ...attempt, signal: aborting.signal }),
+          Answer: await send(watch, message, { ...attempt, signal: this.#cancellation.signal }),
         }
       } catch (error) {
         return { ...about, Accepted: false, Answer: (error as Error).message }
-      } finally {
-        forget()
       }
     }
     return Promise.all(this.#watches.filter((watch) => name === '' || watch.name === name).map(tried))

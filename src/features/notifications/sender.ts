@@ -251,11 +251,9 @@ export class Sender {
     if (this.#notBeforeMs > clock.nowMs()) await this.#pause(this.#notBeforeMs - clock.nowMs())
     if (!this.#isActive) return 'unavailable'
     const { watch, id, event } = message
-    const aborting = new AbortController()
-    const forget = this.#cancellation.onCancel(() => aborting.abort())
     try {
       const attempt = { datacenter: registry.datacenter, nowMs: registry.nowMs(), index, isShort }
-      await deliver(this.#watch, message, { ...attempt, signal: aborting.signal })
+      await deliver(this.#watch, message, { ...attempt, signal: this.#cancellation.signal })
       this.#meters.delivered.add(1)
       const facts = { watch, id, event, checks: message.changes.length, ...(isShort && { shortened: true }) }
       log[event === 'reminder' && message.sequence === 0 ? 'debug' : 'info'](
@@ -276,7 +274,6 @@ export class Sender {
       return error.isRefusal ? 'refused' : 'unavailable'
     } finally {
       this.#notBeforeMs = Math.max(this.#notBeforeMs, clock.nowMs() + this.#format.pauseMs)
-      forget()
     }
   }
 

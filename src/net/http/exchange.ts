@@ -1,6 +1,7 @@
 /** One request from its first connection to the end of its last response. */
 import { type ClientRequest, type OutgoingHttpHeaders, request } from 'node:http'
 import type { Duplex, Readable } from 'node:stream'
+import { Cancellation } from '../../base/cancellation.ts'
 import { timerMsMax } from '../../base/clock.ts'
 import { formatDurationMs } from '../../base/duration.ts'
 import type { Proxy } from '../proxy.ts'
@@ -166,7 +167,7 @@ export class Exchange {
     const options = await this.#connections.optionsFor(hop, this.#proxy)
     this.#hop = hop
     if (this.#failure) throw this.#failure
-    const dialing = new AbortController()
+    const dialing = new Cancellation()
     const offersHttp2 = mayOffer === true && url.protocol === 'https:' && !isStream(this.#body)
     const own: DialSettings = {
       dialSignal: dialing.signal,
@@ -178,7 +179,7 @@ export class Exchange {
       return await this.#responseTo(outgoing, offersHttp2)
     } catch (error) {
       if (error instanceof Http2Chosen) return this.#sendOverHttp2(error.socket, outgoing)
-      dialing.abort()
+      dialing.cancel()
       outgoing.destroy()
       if (offersHttp2 && (error as HttpError).code?.endsWith('NO_APPLICATION_PROTOCOL'))
         return this.#send(hop, false)

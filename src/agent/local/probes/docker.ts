@@ -1,4 +1,5 @@
 import type { Readable } from 'node:stream'
+import { Cancellation } from '../../../base/cancellation.ts'
 import { Tail } from '../checks/check-output.ts'
 import type { CheckAction } from '../../../ports/local-services.ts'
 import { askEngine, engineAddress, sendToEngine } from '../docker-engine.ts'
@@ -11,9 +12,9 @@ type DockerAction = Extract<CheckAction, { kind: 'docker' }>
 /** Runs a program inside a container, through the API of the container engine. */
 export function dockerProbe(action: DockerAction, outputBytesMax: number): Probe {
   return (done) => {
-    const run = new AbortController()
+    const run = new Cancellation()
     void execute(action, new Tail(outputBytesMax), run.signal).then(done)
-    return () => run.abort()
+    return () => run.cancel()
   }
 }
 

@@ -1,4 +1,5 @@
 import { finished } from 'node:stream'
+import { Cancellation } from '../../../base/cancellation.ts'
 import {
   HttpClient,
   type HttpError,
@@ -39,7 +40,7 @@ export function httpProbe(action: HttpAction, bodyBytesMax: number): Probe {
   })
   const request = requestOf(action, url)
   return (done) => {
-    const run = new AbortController()
+    const run = new Cancellation()
     const send = (
       asked: HttpRequest,
       onEnd: (result: ProbeResult, response?: ResponseStream) => void,
@@ -52,7 +53,7 @@ export function httpProbe(action: HttpAction, bodyBytesMax: number): Probe {
       if (!response || !mayNeedHttp1(action, response)) return done(first)
       send({ ...request, offersHttp2: false }, (second) => done(second.status === 'passing' ? second : first))
     })
-    return () => run.abort()
+    return () => run.cancel()
   }
 }
 

@@ -1,6 +1,7 @@
 import type { ClientHttp2Session } from 'node:http2'
 import type { Socket } from 'node:net'
 import { formatAddress } from '../../../base/address.ts'
+import { Cancellation } from '../../../base/cancellation.ts'
 import { http2Over } from '../../../net/tls/http2.ts'
 import type { AddressGuard, TlsTerms } from '../../../ports/local-services.ts'
 import { dialErrorText, dialTarget, targetOf } from './dial.ts'
@@ -27,7 +28,7 @@ export function http2Probe({ address, tls, guard, talk, failed }: Http2Request):
   const authority = URL.parse(`${tls ? 'https' : 'http'}://${place}`)
   if (!authority) return fixedProbe('critical', failed(`${place} is not a valid address`, false))
   return (done) => {
-    const run = new AbortController()
+    const run = new Cancellation()
     let connection: Socket | undefined
     let result: ProbeResult | undefined
     const fail = (error: Error): ProbeResult =>
@@ -48,7 +49,7 @@ export function http2Probe({ address, tls, guard, talk, failed }: Http2Request):
     dialing.then(converse, (error: Error) => done(fail(error)))
     return () => {
       fail(new Error(timedOut))
-      run.abort()
+      run.cancel()
       connection?.destroy()
     }
   }

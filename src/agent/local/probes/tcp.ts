@@ -1,3 +1,4 @@
+import { Cancellation } from '../../../base/cancellation.ts'
 import type { CheckAction } from '../../../ports/local-services.ts'
 import { dialErrorText, dialTarget, targetOf } from './dial.ts'
 import { failedWith, fixedProbe, type Probe } from './probe.ts'
@@ -8,7 +9,7 @@ export function tcpProbe({ address, tls, guard }: Extract<CheckAction, { kind: '
   if (typeof target === 'string') return fixedProbe('critical', target)
   const output = `${tls ? 'TCP+TLS' : 'TCP'} connect ${address}: Success`
   return (done) => {
-    const run = new AbortController()
+    const run = new Cancellation()
     dialTarget({ ...target, guard }, tls, run.signal).then(
       (socket) => {
         socket.destroy()
@@ -16,6 +17,6 @@ export function tcpProbe({ address, tls, guard }: Extract<CheckAction, { kind: '
       },
       (error: Error) => done(failedWith(error, dialErrorText(error, target.host))),
     )
-    return () => run.abort(new Error(`dial tcp ${address}: i/o timeout`))
+    return () => run.cancel(new Error(`dial tcp ${address}: i/o timeout`))
   }
 }

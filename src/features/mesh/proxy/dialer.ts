@@ -1,4 +1,5 @@
 /** Opens mutual TLS connections to instances, and verifies the peer's identity. */
+import { Cancellation } from '../../../base/cancellation.ts'
 import { dial } from '../../../net/dial/connect.ts'
 import type { SecureContext } from 'node:tls'
 import { connectTls, createTlsContext } from '../../../net/tls/sockets.ts'
@@ -34,8 +35,8 @@ export class Dialer {
     const { sni, identities } = target
     const cached = this.#sessions.get(endpoint)
     const session = cached?.sni === sni && cached.peer.expiresAtMs > Date.now() ? cached : undefined
-    const timeout = new AbortController()
-    const timer = setTimeout(() => timeout.abort(new Error(`no connection in ${timeoutMs} ms`)), timeoutMs)
+    const timeout = new Cancellation()
+    const timer = setTimeout(() => timeout.cancel(new Error(`no connection in ${timeoutMs} ms`)), timeoutMs)
     const destination = { host: endpoint.address, port: endpoint.port, ...socketOptions }
     const transport = await dial(destination, timeout).catch((error: unknown) => {
       clearTimeout(timer)

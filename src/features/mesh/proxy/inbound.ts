@@ -1,5 +1,6 @@
 /** Connections from other services: mutual TLS, intentions, and then the local service. */
 import type { Socket } from 'node:net'
+import { Cancellation } from '../../../base/cancellation.ts'
 import { dial } from '../../../net/dial/connect.ts'
 import type { Server, TLSSocket } from 'node:tls'
 import { createTlsServer } from '../../../net/tls/sockets.ts'
@@ -112,10 +113,10 @@ export class Inbound {
 
   #pass({ secure, transport }: Omit<Ends, 'plain'>, source: string): void {
     const { local, connectTimeoutMs } = this.#setup.plan
-    const dialing = new AbortController()
-    const leave = (): void => dialing.abort()
+    const dialing = new Cancellation()
+    const leave = (): void => dialing.cancel()
     const timer = setTimeout(
-      () => dialing.abort(new Error(`no response in ${connectTimeoutMs} ms`)),
+      () => dialing.cancel(new Error(`no response in ${connectTimeoutMs} ms`)),
       connectTimeoutMs,
     )
     secure.once('close', leave)

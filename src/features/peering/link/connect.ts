@@ -1,5 +1,5 @@
 /** Opens one call to a server of a peer. */
-import type { Cancellation } from '../../../base/cancellation.ts'
+import { Cancellation } from '../../../base/cancellation.ts'
 import type { Clock } from '../../../base/clock.ts'
 import { dial } from '../../../net/dial/connect.ts'
 import { parseAddress, type Address } from '../../../base/address.ts'
@@ -23,12 +23,12 @@ export interface Attempt {
 export type Connect = (target: CallTarget, attempt: Attempt) => Promise<Channel>
 
 export async function connect(target: CallTarget, { address, clock, life }: Attempt): Promise<Channel> {
-  const controller = new AbortController()
-  const abort = (): void =>
-    controller.abort(new PeerError('unreachable', `no answer within ${connectMs / 1_000} s`))
-  const cancelTimer = clock.after(connectMs, abort)
-  const forget = life.onCancel(abort)
-  const { signal } = controller
+  const attempt = new Cancellation()
+  const giveUp = (): void =>
+    attempt.cancel(new PeerError('unreachable', `no answer within ${connectMs / 1_000} s`))
+  const cancelTimer = clock.after(connectMs, giveUp)
+  const forget = life.onCancel(giveUp)
+  const { signal } = attempt
   try {
     const destination = { ...(parseAddress(address, 0) as Address), noDelay: true }
     const socket = await dial(destination, { signal }).catch((error: NodeJS.ErrnoException) => {

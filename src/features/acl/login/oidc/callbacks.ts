@@ -4,7 +4,7 @@
  * out.
  */
 import { BoundedMap } from '../../../../base/bounded-map.ts'
-import type { Cancellation } from '../../../../base/cancellation.ts'
+import { Cancellation } from '../../../../base/cancellation.ts'
 import { failure } from '../../../../base/failure.ts'
 import { usedState } from './state.ts'
 
@@ -21,7 +21,7 @@ export interface Sender {
 export class Callbacks {
   readonly #seen = new BoundedMap<string, true>({ countMax: seenMax })
   /** The waiting callbacks with their callers' addresses, oldest first. */
-  readonly #waiting = new Map<AbortController, string>()
+  readonly #waiting = new Map<Cancellation, string>()
 
   /** Runs `ask` once per login. Its signal is aborted if the caller disconnects or newer callbacks evict this one. */
   async once<T>(
@@ -31,14 +31,14 @@ export class Callbacks {
   ): Promise<T> {
     if (this.#seen.has(id)) throw usedState()
     this.#seen.set(id, true)
-    const stop = new AbortController()
+    const stop = new Cancellation()
     this.#waiting.set(stop, address)
     if (this.#waiting.size > waitingMax) this.#makeRoom()
-    const forget = cancellation.onCancel(() => stop.abort(failure('api.cancelled')))
+    const forget = cancellation.onCancel(() => stop.cancel(failure('api.cancelled')))
     try {
       return await ask(stop.signal)
     } catch (error) {
-      throw stop.signal.aborted ? stop.signal.reason : error
+      throw stop.cancelled ? stop.signal.reason : error
     } finally {
       forget()
       this.#waiting.delete(stop)
@@ -51,6 +51,6 @@ export class Callbacks {
     if (!oldest) return
     const reason = `${waitingMax} logins are waiting for the identity provider, and your address has the most`
     this.#waiting.delete(oldest)
-    oldest.abort(failure('api.busy', { reason }))
+    oldest.cancel(failure('api.busy', { reason }))
   }
 }
