@@ -345,6 +345,12 @@ const retiredIdioms: readonly { idiom: RegExp; use: string; except: readonly str
     except: ['src/base/cancellation.ts', 'src/cli/'],
   },
   { idiom: /onCancel\(\(\) => [\w.#]+\.abort\(/, use: 'the signal of the Cancellation', except: [] },
+  {
+    idiom: /\b(?:logged|warned)AtMs\b|\bquietMs = 60_000/,
+    use: 'a LogThrottle',
+    // It repeats a lasting condition, and must never omit one.
+    except: ['src/agent/telemetry/conditions.ts'],
+  },
 ]
 
 test.each(retiredIdioms)('instead of $idiom, use $use', ({ idiom, except }) => {

@@ -38,8 +38,7 @@ export class FailedHandshakes {
   readonly #warnings: ConnectionWarnings
 
   constructor(log: Logger) {
-    const texts = { one: 'no TLS connection to a server', more: 'more TLS connections to servers failed' }
-    this.#warnings = new ConnectionWarnings(log, { ...texts, peer: 'address' })
+    this.#warnings = new ConnectionWarnings(log, 'no TLS connection to a server', 'address')
   }
 
   /** `reason` is gRPC's error for a stream that did not open. Reasons that are not about TLS are ignored. */

@@ -1,60 +1,31 @@
 /** Logs which clients were rejected at a port and why, because only the server knows the reason. */
 import type { TLSSocket } from 'node:tls'
+import { LogThrottle } from '../base/log-throttle.ts'
 import { rawSocketOf } from '../system/node-internals/sockets.ts'
 import type { Logger } from '../base/logger.ts'
 
-/** Clients that are rejected usually retry repeatedly, so identical messages are logged once in this time. */
-const quietMs = 60_000
-/** Maximum number of different messages in that time. Further ones are only counted. */
-const linesMax = 20
-
-interface WarningTexts {
-  /** The log message that precedes the reason. */
-  readonly one: string
-  /** The log message for rejections that are only counted. */
-  readonly more: string
-  /** The name of the field with the other end's address. */
-  readonly peer: string
-}
-
+/** Whoever is rejected usually retries at once, so each reason is logged once a minute for each address. */
 export class ConnectionWarnings {
-  readonly #log: Logger
-  readonly #texts: WarningTexts
-  readonly #logged = new Set<string>()
-  #omitted = 0
+  readonly #throttle: LogThrottle
+  readonly #message: string
+  readonly #peerField: string
 
-  constructor(log: Logger, texts: WarningTexts) {
-    this.#log = log
-    this.#texts = texts
+  /** `message` precedes the reason. `peerField` names the field with the other end's address. */
+  constructor(log: Logger, message: string, peerField: string) {
+    this.#throttle = new LogThrottle(log, { nowMs: () => performance.now() })
+    this.#message = message
+    this.#peerField = peerField
   }
 
   add(peer: string, reason: string): void {
-    const line = `${peer} ${reason}`
-    if (this.#logged.has(line)) return
-    if (this.#logged.size >= linesMax) {
-      this.#omitted += 1
-      return
-    }
-    if (this.#logged.size === 0) setTimeout(() => this.#startAgain(), quietMs).unref()
-    this.#logged.add(line)
-    this.#log.warn(`${this.#texts.one}: ${reason}`, { [this.#texts.peer]: peer })
-  }
-
-  #startAgain(): void {
-    if (this.#omitted > 0) this.#log.warn(this.#texts.more, { count: this.#omitted })
-    this.#logged.clear()
-    this.#omitted = 0
+    this.#throttle.warn(`${this.#message}: ${reason}`, { [this.#peerField]: peer }, `${peer} ${reason}`)
   }
 }
 
 export class Refusals extends ConnectionWarnings {
   /** `port` is the name of the port in the log. */
   constructor(log: Logger, port: string) {
-    super(log, {
-      one: `refused a connection to ${port}`,
-      more: `refused more connections to ${port}`,
-      peer: 'client',
-    })
+    super(log, `refused a connection to ${port}`, 'client')
   }
 }
 

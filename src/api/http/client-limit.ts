@@ -1,5 +1,6 @@
 /** How many HTTP connections an address may have, and which addresses were refused for having more. */
 import type { Clock } from '../../base/clock.ts'
+import { LogThrottle } from '../../base/log-throttle.ts'
 import type { Condition } from '../../domain/condition.ts'
 import type { Logger } from '../../base/logger.ts'
 import { ClientConnections } from '../../net/client-connections.ts'
@@ -33,10 +34,11 @@ export class ClientLimit {
   readonly #parts: Parts
   /** By address. */
   readonly #refusals = new RecentEvents({ countMax: namedMax, keptMs: reportedMs })
-  #loggedAtMs = -Infinity
+  readonly #warnings: LogThrottle
 
   constructor(parts: Parts) {
     this.#parts = parts
+    this.#warnings = new LogThrottle(parts.log, parts.clock, { periodMs: reportedMs })
   }
 
   conditions(): readonly Condition[] {
@@ -57,13 +59,12 @@ export class ClientLimit {
   }
 
   #noteRefusal(client: string): void {
-    const { clock, log } = this.#parts
     const from = client || 'a local socket'
     const limit = this.#maxOf(client)
-    const atMs = clock.nowMs()
-    this.#refusals.note(client, `${from} (limit ${limit})`, atMs)
-    if (atMs - this.#loggedAtMs < reportedMs) return
-    this.#loggedAtMs = atMs
-    log.warn(`an address has too many HTTP connections, and is refused; ${remedy}`, { from, limit })
+    this.#refusals.note(client, `${from} (limit ${limit})`, this.#parts.clock.nowMs())
+    this.#warnings.warn(`an address has too many HTTP connections, and is refused; ${remedy}`, {
+      from,
+      limit,
+    })
   }
 }

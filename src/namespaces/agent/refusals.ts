@@ -1,5 +1,6 @@
 /** Tells the operator whom a port refuses, or would refuse after the trial. Many clients swallow the error. */
 import { loggableUrl } from '../../api/loggable-url.ts'
+import { LogThrottle } from '../../base/log-throttle.ts'
 import type { Condition } from '../../domain/condition.ts'
 import type { Meter } from '../../domain/metrics.ts'
 import { RecentEvents } from '../../base/recent-events.ts'
@@ -18,14 +19,14 @@ const uuids = /([0-9a-f]{8})(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}/gi
 
 export class Refusals {
   readonly #parts: Parts
-  /** When each refusal was logged, oldest first. */
-  readonly #loggedAtMs = new Map<string, number>()
+  readonly #warnings: LogThrottle
   /** The last few, even if they were not logged. */
   readonly #latest = new RecentEvents({ countMax: shownMax, keptMs })
   #counter: Meter | undefined
 
   constructor(parts: Parts) {
     this.#parts = parts
+    this.#warnings = new LogThrottle(parts.log, parts.clock, { periodMs: keptMs, linesMax: loggedMax })
   }
 
   noteRequest(request: ClassifiedRequest, rule: PortRule): void {
@@ -41,7 +42,7 @@ export class Refusals {
 
   /** `address` is that of the caller. */
   note(what: string, address: string | undefined, { kind, namespace, isTrial }: PortRule): void {
-    const { clock, log, metrics } = this.#parts
+    const { clock, metrics } = this.#parts
     this.#counter ??= metrics.meter('namespace.refused')
     this.#counter.add(1)
     const request = what.replace(uuids, '$1-…').slice(0, requestLengthMax)
@@ -49,24 +50,12 @@ export class Refusals {
     const verb = isTrial ? 'would refuse' : 'refused'
     const port = kind === 'naming' ? 'a port that needs a namespace' : `the port for ${namespace}`
     const text = `${port} ${verb} ${JSON.stringify(request)} from ${from}`
-    const atMs = clock.nowMs()
-    this.#latest.note(text, text, atMs)
-    if (this.#takeTurnInLog(text, atMs))
-      log.warn(`the namespace guard ${verb} a request at ${port}`, { request, from })
+    this.#latest.note(text, text, clock.nowMs())
+    this.#warnings.warn(`the namespace guard ${verb} a request at ${port}`, { request, from }, text)
   }
 
   conditions(): readonly Condition[] {
     const message = this.#latest.texts(this.#parts.clock.nowMs()).join('; ')
     return message === '' ? [] : [{ code: 'namespace-refused', message }]
-  }
-
-  #takeTurnInLog(text: string, nowMs: number): boolean {
-    for (const [each, atMs] of this.#loggedAtMs) {
-      if (nowMs - atMs < keptMs) break
-      this.#loggedAtMs.delete(each)
-    }
-    if (this.#loggedAtMs.has(text) || this.#loggedAtMs.size >= loggedMax) return false
-    this.#loggedAtMs.set(text, nowMs)
-    return true
   }
 }

@@ -2,6 +2,7 @@
 import { hasPolicyNameSyntax } from '../../../access/policy-name.ts'
 import { isIdentityName, policyTemplate, invalidVariables } from '../../../access/templates.ts'
 import { Budget } from '../../../base/budget.ts'
+import { LogThrottle } from '../../../base/log-throttle.ts'
 import type { Registry } from '../../../ports/registry.ts'
 import type { BindingRuleData, Grants } from '../../../state/access.ts'
 import type { AuthMethod, AuthMethodContext, VerifiedIdentity } from './auth-method.ts'
@@ -17,9 +18,8 @@ export interface Bindings extends Grants {
 /** Caching by record is safe: a changed rule is a new record, and an auth method's type never changes. */
 const selectors = new WeakMap<BindingRuleData, ReturnType<typeof compileSelector>>()
 
-/** When a problem with each rule was last logged. */
-const warnedAtMs = new WeakMap<BindingRuleData, number>()
-const warningIntervalMs = 60_000
+/** Every login would repeat the problems of a rule. */
+const warnings = new WeakMap<BindingRuleData, LogThrottle>()
 
 /** Stored rules may be invalid, because snapshots are restored without validation. Invalid rules match nobody and are logged. */
 export function matchingRules(
@@ -64,9 +64,9 @@ function warn(
   details: object,
   { clock, log }: AuthMethodContext,
 ): void {
-  if (clock.nowMs() < (warnedAtMs.get(rule) ?? -Infinity) + warningIntervalMs) return
-  warnedAtMs.set(rule, clock.nowMs())
-  log.warn(sentence, { rule: rule.id, method: rule.authMethod, selector: rule.selector, ...details })
+  const throttle = warnings.get(rule) ?? new LogThrottle(log, clock)
+  warnings.set(rule, throttle)
+  throttle.warn(sentence, { rule: rule.id, method: rule.authMethod, selector: rule.selector, ...details })
 }
 
 /** A rule that produces an invalid name grants nothing. Throws `api.failed` if no other rule grants anything. */

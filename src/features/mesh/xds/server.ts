@@ -120,12 +120,7 @@ export function createXdsServer(
 ): XdsServer {
   const streams = new Set<Stream>()
   // Envoy retries forever.
-  const texts = {
-    one: "closed a proxy's stream",
-    more: 'closed more proxy streams',
-    peer: 'proxy',
-  }
-  const warnings = new ConnectionWarnings(parts.tools.log, texts)
+  const warnings = new ConnectionWarnings(parts.tools.log, "closed a proxy's stream", 'proxy')
   const shared = {
     parts,
     streams,

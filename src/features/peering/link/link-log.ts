@@ -1,41 +1,26 @@
 /** The story of one link in the leader's log. */
 import type { Clock } from '../../../base/clock.ts'
+import { LogThrottle } from '../../../base/log-throttle.ts'
 import type { Fields, Logger } from '../../../base/logger.ts'
 import { withoutSecret, type PeerError } from '../protocol/peer-error.ts'
 import { roleOf, type Peering, type Role } from '../state/peerings.ts'
 
 /** A peer can connect and disconnect, or change the text of its errors, ten times a second. */
 const linesMax = 12
-const periodMs = 60_000
-
-class LineLimit {
-  #periodEndMs = Number.NEGATIVE_INFINITY
-  #left = 0
-
-  take(nowMs: number): boolean {
-    if (nowMs >= this.#periodEndMs) {
-      this.#periodEndMs = nowMs + periodMs
-      this.#left = linesMax
-    }
-    if (this.#left === 0) return false
-    this.#left--
-    return true
-  }
-}
 
 export class LinkLog {
   readonly #log: Logger
-  readonly #clock: Pick<Clock, 'nowMs'>
   readonly #role: Role
-  readonly #streamLines = new LineLimit()
-  readonly #stateLines = new LineLimit()
+  readonly #streamLines: LogThrottle
+  readonly #stateLines: LogThrottle
   #loggedCause: string | undefined
   #unloggedState: Peering['state'] | undefined
   #omitted = 0
 
   constructor(peering: Peering, log: Logger, clock: Pick<Clock, 'nowMs'>) {
     this.#log = log.child({ peer: peering.name })
-    this.#clock = clock
+    this.#streamLines = new LogThrottle(log, clock, { linesMax })
+    this.#stateLines = new LogThrottle(log, clock, { linesMax })
     this.#role = roleOf(peering)
   }
 
@@ -65,14 +50,14 @@ export class LinkLog {
   /** A closed link gets no later chance, so its last state may exceed the limit. */
   flushState({ isClosed }: { readonly isClosed: boolean }): void {
     const state = this.#unloggedState
-    if (!state || !(this.#stateLines.take(this.#clock.nowMs()) || isClosed)) return
+    if (!state || (this.#stateLines.admit() === undefined && !isClosed)) return
     this.#unloggedState = undefined
     this.#emit('info', 'the state of a peering has changed', { state })
   }
 
   /** Returns false if the line is omitted. The next line that is written counts those. */
   #write(level: 'info' | 'warn', sentence: string, fields: Fields): boolean {
-    const hasRoom = this.#streamLines.take(this.#clock.nowMs())
+    const hasRoom = this.#streamLines.admit() !== undefined
     if (hasRoom) this.#emit(level, sentence, fields)
     else this.#omitted++
     return hasRoom
