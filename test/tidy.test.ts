@@ -351,6 +351,7 @@ const retiredIdioms: readonly { idiom: RegExp; use: string; except: readonly str
     // It repeats a lasting condition, and must never omit one.
     except: ['src/agent/telemetry/conditions.ts'],
   },
+  { idiom: /[`}] and \$\{[^}]+\} more`/, use: 'listSome or andMore', except: ['src/base/list-some.ts'] },
 ]
 
 test.each(retiredIdioms)('instead of $idiom, use $use', ({ idiom, except }) => {

@@ -1,5 +1,6 @@
 /** Turns the failures of all loops of an agent into conditions. */
 import type { Clock } from '../base/clock.ts'
+import { andMore } from '../base/list-some.ts'
 import type { Condition } from '../domain/condition.ts'
 import { Listeners } from '../base/listeners.ts'
 import { isDenial } from '../base/reply-error.ts'
@@ -42,8 +43,7 @@ export class AgentFollowMonitor implements FollowMonitor {
     return [...byCode].map(([code, failures]) => {
       const [first, ...others] = failures
       const { subject, error, sinceMs } = first as OngoingFailure
-      const more = others.length > 0 ? ` and ${others.length} more` : ''
-      const problem = `cannot follow ${subject}${more} for ${Math.round((nowMs - sinceMs) / 1_000)} s`
+      const problem = `cannot follow ${subject}${andMore(others.length)} for ${Math.round((nowMs - sinceMs) / 1_000)} s`
       const remedy = code === 'token-refused' ? denialRemedies(failures) : 'check the servers and the network'
       return { code, message: `${problem}: ${error.message}; ${remedy}` }
     })

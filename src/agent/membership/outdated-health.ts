@@ -3,6 +3,7 @@
  * token must not cause an outage. A gossip tag works where a report to the leader does not: when the link fails.
  */
 import type { Clock } from '../../base/clock.ts'
+import { listSome } from '../../base/list-some.ts'
 import type { Condition } from '../../domain/condition.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Stop } from '../../base/stop.ts'
@@ -76,8 +77,7 @@ export function outdatedHealth(
   ])
   const groups = Object.entries(reasons).flatMap(([value, reason]) => {
     const names = [...byNode].flatMap(([name, cause]) => (cause === value ? name : [])).toSorted()
-    const more = names.length > namesMax ? ` and ${names.length - namesMax} more` : ''
-    return names.length > 0 ? `${names.slice(0, namesMax).join(', ')}${more} (${reason})` : []
+    return names.length > 0 ? `${listSome(names, namesMax)} (${reason})` : []
   })
   if (groups.length === 0) return []
   const problem = `the catalog may show a stale health status for ${groups.join(' and for ')}`

@@ -1,4 +1,5 @@
 /** Reports and `info` have one entry for each code, which must therefore stand for all namespaces and peers. Pure. */
+import { listSome } from '../../base/list-some.ts'
 import { partsOf, type Condition, type PeerPart } from '../../domain/condition.ts'
 import { defaultNamespace } from '../../domain/namespace.ts'
 
@@ -6,10 +7,6 @@ const namesMax = 8
 
 export const conditionKey = ({ code, namespace = '', peer = '' }: Condition): string =>
   `${code} ${namespace} ${peer}`
-
-const listed = (names: readonly string[]): string =>
-  names.slice(0, namesMax).join(', ') +
-  (names.length > namesMax ? ` and ${names.length - namesMax} more` : '')
 
 const isOfPeer = (condition: Condition): condition is Condition & PeerPart => condition.peer !== undefined
 
@@ -28,7 +25,7 @@ function mergePeers(same: readonly PeerPart[]): Pick<Condition, 'message' | 'pee
     message,
   }))
   const names = peers.map(({ peer, namespace }) => (namespace ? `${namespace}/${peer}` : peer)).sort()
-  const start = peers.length > 1 ? `for the peers ${listed(names)}; for example, ` : ''
+  const start = peers.length > 1 ? `for the peers ${listSome(names, namesMax)}; for example, ` : ''
   return { message: start + peers[0]?.message, peers }
 }
 
@@ -39,7 +36,7 @@ function mergeNamespaces(conditions: readonly Condition[]): readonly Condition[]
     const first = same.find(({ namespace }) => namespace === undefined) ?? same[0]
     if (!first || names.length === 1) return same
     // The names come first, because a report cuts a long message.
-    const message = `in the namespaces ${listed(names)}; for example, ${first.message}`
+    const message = `in the namespaces ${listSome(names, namesMax)}; for example, ${first.message}`
     const { namespace: _, ...rest } = first
     return [{ ...rest, message, namespaceCount: names.length, parts: same.flatMap(partsOf) }]
   })

@@ -1,4 +1,5 @@
 /** Applies edits, and tells the user what was written and how to undo it. */
+import { listSome } from '../../base/list-some.ts'
 import { withoutLogin } from '../../net/without-login.ts'
 import type { FlagTable } from '../../config/flags.ts'
 import { apply, type Applied, type Failure } from '../../key-plan/apply.ts'
@@ -78,7 +79,7 @@ export function namesOf(applied: readonly Applied[]): string {
 }
 
 export function listed(keys: readonly string[]): string {
-  return keys.slice(0, 10).join(', ') + (keys.length > 10 ? ` and ${keys.length - 10} more` : '')
+  return listSome(keys, 10)
 }
 
 export function describeFailure({ kind, keys, reason }: Failure): string {

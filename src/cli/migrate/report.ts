@@ -1,4 +1,5 @@
 /** The result of an inspection, as text and as JSON. Pure. */
+import { listSome } from '../../base/list-some.ts'
 import type { Content } from './content.ts'
 import { isServer, movesWithOthers, type Facts, type Finding, type Importance } from './findings.ts'
 
@@ -75,7 +76,5 @@ function sentence({ text, names }: Finding): string {
 }
 
 export function namesText(names: readonly string[]): string {
-  const more = names.length - namesMax
-  const listed = names.slice(0, namesMax).join(', ')
-  return more > 0 ? `${listed} and ${more.toLocaleString('en')} more` : listed
+  return listSome(names, namesMax)
 }

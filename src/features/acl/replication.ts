@@ -2,6 +2,7 @@
 import { reservedIdPrefix } from '../../access/built-in.ts'
 import { mayCopy } from '../../access/origin.ts'
 import { anonymousAccessorId } from '../../base/failure.ts'
+import { listSome } from '../../base/list-some.ts'
 import { decodeJson } from '../../follow/follow.ts'
 import { inPieces } from '../../follow/replication.ts'
 import type { AclReplication } from '../../ports/acl.ts'
@@ -114,10 +115,9 @@ async function requireConsent(
   const isRelated = (): boolean =>
     rows.some((row) => !isBuiltIn(row) && access.one(kind, idOf(row)).run().value)
   if (await mayCopy(registry, kind, { cluster, hasLosses: lost.length > 0, isRelated })) return
-  const names = lost.slice(0, listedMax).map((record) => ('name' in record ? record.name : record.accessorId))
-  const more = lost.length > listedMax ? ` and ${lost.length - listedMax} more` : ''
+  const names = lost.map((record) => ('name' in record ? record.name : record.accessorId))
   throw new NeedsConsent(
-    `no ${kind} are replicated, not even revocations, because that would delete or replace some that did not come from this primary datacenter: ${names.join(', ')}${more}. ` +
+    `no ${kind} are replicated, not even revocations, because that would delete or replace some that did not come from this primary datacenter: ${listSome(names, listedMax)}. ` +
       'Create what you need in the primary datacenter, save a snapshot here, and send PUT /v1/config-accept-primary here to discard them',
   )
 }

@@ -1,4 +1,5 @@
 /** Connects the engine watcher to the agent's services. */
+import { listSome } from '../../base/list-some.ts'
 import type { LocalAgent } from '../../ports/local-services.ts'
 import { pathIn } from '../../namespaces/agent/folders.ts'
 import { defaultNamespace, type PortRule } from '../../domain/namespace.ts'
@@ -139,8 +140,7 @@ const refusedShownMax = 5
 function refusals(services: Reconcilers, { isTrial }: PortRule): readonly Condition[] {
   const names = services.all().flatMap((each) => each.refusedNames())
   if (names.length === 0) return []
-  const shown = names.toSorted().slice(0, refusedShownMax).join(', ')
-  const more = names.length > refusedShownMax ? ` and ${names.length - refusedShownMax} more` : ''
-  const message = `strict_namespaces ${isTrial ? 'would refuse' : 'refuses'} the services of containers without a namespace: ${shown}${more}. Create them again with a label such as proconsul.namespace=default`
+  const shown = listSome(names.toSorted(), refusedShownMax)
+  const message = `strict_namespaces ${isTrial ? 'would refuse' : 'refuses'} the services of containers without a namespace: ${shown}. Create them again with a label such as proconsul.namespace=default`
   return [{ code: 'container-refused', message }]
 }

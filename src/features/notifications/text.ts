@@ -1,5 +1,6 @@
 /** The title and the text of a message, as users read them. Pure. */
 import { counted } from '../../base/counted.ts'
+import { andMore, listSome } from '../../base/list-some.ts'
 import { defaultNamespace } from '../../domain/namespace.ts'
 import { printable } from '../../formats/printable.ts'
 import { causeOf, isCondition, isOfNode, isReturn, isWhole, serviceOf, wholeChecks } from './records.ts'
@@ -21,8 +22,7 @@ const detailLengths = [256, 100, 40, 0]
 const distinct = (names: readonly string[]): string[] => [...new Set(names)].filter((name) => name !== '')
 
 export function listed(names: readonly string[]): string {
-  const more = names.length > namesMax ? ` and ${names.length - namesMax} more` : ''
-  return names.slice(0, namesMax).join(', ') + more
+  return listSome(names, namesMax)
 }
 
 /** Prevents check output from posing as additional lines of the message. */
@@ -247,7 +247,7 @@ function serviceLine(service: ServiceChanges, isBack: boolean): Line {
   const ofSame = changes.filter(({ serviceName }) => serviceName === first.serviceName)
   const others =
     new Set(ofSame.filter(({ node }) => node !== '').map((each) => `${each.node} ${each.serviceId}`)).size - 1
-  const where = `${first.serviceId} on ${first.node}${others > 0 ? ` and ${others} more` : ''}`
+  const where = `${first.serviceId} on ${first.node}${andMore(others)}`
   if (first.isInherited) return { name, head: start + where, output: '', notes: '' }
   const notes = first.facts?.notes ?? ''
   if (first.node !== '')

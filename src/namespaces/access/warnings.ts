@@ -3,6 +3,7 @@ import { matches } from '../../access/policy.ts'
 import { mayHaveNamespaceBlock, readPolicy } from '../../access/read-policy.ts'
 import type { RegistryContext } from '../../api/reading/registry-context.ts'
 import type { Rights } from '../../api/rights.ts'
+import { listSome } from '../../base/list-some.ts'
 import { TimeSlice } from '../../base/steps.ts'
 
 type Context = Pick<RegistryContext, 'registry' | 'defaultPolicy'>
@@ -27,10 +28,7 @@ export async function accessWarnings(
     context.defaultPolicy === 'allow' ? adviceIfOpen(namespace) : adviceIfClosed(namespace)
   const names = await policiesFor(context, namespace)
   if (names.length === 0) return [ofDefaultPolicy]
-  const more = names.length > namesMax ? ` and ${names.length - namesMax} more` : ''
-  const list = rights.allows('acl', 'read')
-    ? names.slice(0, namesMax).join(', ') + more
-    : 'their names need acl:read'
+  const list = rights.allows('acl', 'read') ? listSome(names, namesMax) : 'their names need acl:read'
   return [`Blocks of stored policies now apply in "${namespace}": ${list}.`, ofDefaultPolicy]
 }
 

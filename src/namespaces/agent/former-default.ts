@@ -5,6 +5,7 @@
 import { existsSync } from 'node:fs'
 import { mkdir, readFile } from 'node:fs/promises'
 import { dirname } from 'node:path'
+import { listSome } from '../../base/list-some.ts'
 import type { Condition } from '../../domain/condition.ts'
 import { replaceFile } from '../../system/files/replace-file.ts'
 import type { Logger } from '../../base/logger.ts'
@@ -46,10 +47,9 @@ export class FormerDefault {
   conditions(): readonly Condition[] {
     const left = this.#current()
     if (left.length === 0) return []
-    const names = left.slice(0, namesMax).map(({ Namespace, ID }) => `${JSON.stringify(ID)} in ${Namespace}`)
-    const more = left.length > namesMax ? ` and ${left.length - namesMax} more` : ''
+    const names = left.map(({ Namespace, ID }) => `${JSON.stringify(ID)} in ${Namespace}`)
     const { agentDefault } = this.#parts.locals
-    const message = `default_namespace is now ${agentDefault}, but earlier registrations still get traffic: ${names.join(', ')}${more}; run 'proconsul services deregister -namespace=OLD -id=ID' here`
+    const message = `default_namespace is now ${agentDefault}, but earlier registrations still get traffic: ${listSome(names, namesMax)}; run 'proconsul services deregister -namespace=OLD -id=ID' here`
     const place = agentDefault === defaultNamespace ? {} : { namespace: agentDefault }
     return [{ code: 'namespace-changed', message, ...place }]
   }

@@ -1,5 +1,6 @@
 /** This release works beside the one before it, and beside Consul. Older agents may fail in any way, so they are named. */
 import { formatTag, releaseTag } from '../../agent/membership/tags.ts'
+import { listSome } from '../../base/list-some.ts'
 import type { Condition } from '../../domain/condition.ts'
 import type { GossipPool, PoolMember } from '../../gossip/index.ts'
 
@@ -22,8 +23,7 @@ export function agentsTooOld(pools: {
   const names = [...lan.members(), ...remote].flatMap((member) => (isTooOld(member) ? member.name : []))
   if (names.length === 0) return []
   names.sort()
-  const more = names.length > namesMax ? ` and ${names.length - namesMax} more` : ''
   const problem = `agents older than 0.${oldestMinor}.0 are not supported beside this release`
-  const remedy = `upgrade ${names.slice(0, namesMax).join(', ')}${more}; 'proconsul members -detailed' shows each release`
+  const remedy = `upgrade ${listSome(names, namesMax)}; 'proconsul members -detailed' shows each release`
   return [{ code: 'agents-too-old', message: `${problem}; ${remedy}`, affected: names }]
 }

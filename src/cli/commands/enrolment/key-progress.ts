@@ -1,5 +1,6 @@
 /** Tells how far a replacement of the cluster key has come, and what the operator does next. */
 import type { ClusterKeyState, EnrolledHost } from '../../../../sdk/src/index.ts'
+import { listSome } from '../../../base/list-some.ts'
 
 type Server = ClusterKeyState['Servers'][number]
 
@@ -17,7 +18,7 @@ export function keyProgress(key: ClusterKeyState, hosts: readonly EnrolledHost[]
   ]
   if (behind.length > 0) {
     lines.push(
-      `Hosts that have not followed key ${inUse} yet: ${some(behind)}.`,
+      `Hosts that have not followed key ${inUse} yet: ${listSome(behind, namesMax)}.`,
       'Each follows by itself, within ten minutes or when it next starts.',
     )
   }
@@ -30,7 +31,7 @@ function nextStep({ Stage, Servers }: ClusterKeyState, newest: string): string[]
   const reloadOn = (change: string, isBehind: (server: Server) => boolean): string => {
     const names = Servers.filter((each) => each.Error || isBehind(each)).map(nameOf)
     if (names.length === 0) return 'All servers have reloaded. Wait a moment, and run this command again.'
-    return `Next, ${change} in the key file, and run 'proconsul reload', on: ${some(names)}.`
+    return `Next, ${change} in the key file, and run 'proconsul reload', on: ${listSome(names, namesMax)}.`
   }
   const deleteOld = reloadOn('delete the old line', ({ Keys }) => Keys.length > 1)
   switch (Stage) {
@@ -53,8 +54,3 @@ function nextStep({ Stage, Servers }: ClusterKeyState, newest: string): string[]
 }
 
 const nameOf = ({ Node, Datacenter }: Server): string => `${Node} (${Datacenter})`
-
-function some(names: readonly string[]): string {
-  const rest = names.length - namesMax
-  return `${names.slice(0, namesMax).join(', ')}${rest > 0 ? ` and ${rest} more` : ''}`
-}

@@ -4,6 +4,7 @@ import type { Call } from '../../../api/call.ts'
 import { refuseForeign } from '../../../api/reading/read-options.ts'
 import { jsonReply } from '../../../api/replies.ts'
 import { badRequest } from '../../../base/failure.ts'
+import { listSome } from '../../../base/list-some.ts'
 import type { Registry } from '../../../ports/registry.ts'
 import { NeedsConsent } from '../../../ports/replication.ts'
 import type { ApiReply } from '../../../ports/request.ts'
@@ -54,10 +55,7 @@ function adviceForExports(removed: readonly ConfigEntry[]): string {
 }
 
 function listOf(verb: string, entries: readonly ConfigEntry[]): string[] {
-  const more = entries.length > listedMax ? ` and ${entries.length - listedMax} more` : ''
-  return entries.length > 0
-    ? [`${verb} ${entries.slice(0, listedMax).map(entryLabel).join(', ')}${more}`]
-    : []
+  return entries.length > 0 ? [`${verb} ${listSome(entries.map(entryLabel), listedMax)}`] : []
 }
 
 export async function acceptPrimary(

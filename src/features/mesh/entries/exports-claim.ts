@@ -3,6 +3,7 @@
  * secondary. The claim tells those leftovers from the datacenter's own entry, so that a change of role changes no export.
  * `src/features/peering/claim.ts` stores it. Pure.
  */
+import { listSome } from '../../../base/list-some.ts'
 import type { StateReader } from '../../../state/reader.ts'
 import type { Stamped } from '../../../state/records.ts'
 import type { TableRef } from '../../../state/schema/table.ts'
@@ -40,6 +41,5 @@ const listedMax = 50
 /** For messages, such as `mail to dev, web to dev`. */
 export function listExports({ services }: ExportedServices): string {
   const all = services.flatMap(({ name, consumers }) => consumers.map(({ peer }) => `${name} to ${peer}`))
-  const more = all.length > listedMax ? ` and ${all.length - listedMax} more` : ''
-  return all.slice(0, listedMax).join(', ') + more
+  return listSome(all, listedMax)
 }

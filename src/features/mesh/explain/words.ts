@@ -1,14 +1,9 @@
 /** Formats the lists, durations and commands in an explanation. */
+import { listSome } from '../../../base/list-some.ts'
 import type { Instance } from './facts.ts'
 
-const shownMax = 3
-
-/** Lists the first few items, followed by the number of remaining ones. */
-export function some(items: readonly string[]): string {
-  const all = [...new Set(items)]
-  const more = all.length > shownMax ? ` and ${all.length - shownMax} more` : ''
-  return all.slice(0, shownMax).join(', ') + more
-}
+/** Several instances often have the same thing to report. */
+export const some = (items: readonly string[]): string => listSome([...new Set(items)])
 
 export const instanceLabel = ({ id, node }: Instance): string => `${id} on ${node}`
 

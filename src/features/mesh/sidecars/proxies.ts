@@ -2,6 +2,7 @@
 import type { LocalServices } from '../../../agent/local/local-services.ts'
 import type { Completer, Redirect } from '../../../agent/local/service-table.ts'
 import { portsOf } from '../../../agent/local/sidecars.ts'
+import { listSome } from '../../../base/list-some.ts'
 import type { Logger } from '../../../base/logger.ts'
 import type { Stop } from '../../../base/stop.ts'
 import { settingsOf } from '../../../config/feature-settings.ts'
@@ -129,9 +130,8 @@ export class Proxies implements Completer {
     const ids = [...this.#followed].flatMap(([id, { replica }]) =>
       replica.outcome.is === 'denied' ? JSON.stringify(id) : [],
     )
-    const more = ids.length > namedMax ? ` and ${ids.length - namedMax} more` : ''
-    const named = ids.slice(0, namedMax).join(', ') || 'the proxy'
-    return `register ${named}${more} again with a valid token, because defaults are read with the token of the registration`
+    const named = listSome(ids, namedMax) || 'the proxy'
+    return `register ${named} again with a valid token, because defaults are read with the token of the registration`
   }
 
   #withExposedChecks(service: ServiceData, proxy: ServiceProxy): { shown: ServiceProxy; warning?: string } {

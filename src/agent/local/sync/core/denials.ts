@@ -1,6 +1,7 @@
 /**
  * Changes that the catalog rejects because their token lacks a permission, or because its quota is exceeded.
  */
+import { andMore } from '../../../../base/list-some.ts'
 import type { Condition } from '../../../../domain/condition.ts'
 import { isOwnMaintenance, nodeMaintenanceId } from '../../../../domain/check-ids.ts'
 import type { CheckData } from '../../../../state/records.ts'
@@ -117,14 +118,13 @@ export class Denials {
       Map.groupBy(all, ([, { isUnlisted }]) => isUnlisted),
       ([isUnlisted, some]) => {
         const [name, { reason, token }] = some[0] as [string, Denial]
-        const more = some.length > 1 ? ` and ${some.length - 1} more` : ''
         // The agent's token can take over the results of a listed service, but cannot register one that came
         // with a token of its own.
         const remedy =
           isUnlisted && token !== ''
             ? 'register it with a valid token'
             : "register it with a valid token, or give this agent one with 'proconsul acl set-agent-token agent TOKEN'"
-        const message = `the catalog rejects ${name}${more} (${reason}), ${isUnlisted ? 'so it cannot be discovered' : effect}; ${remedy}`
+        const message = `the catalog rejects ${name}${andMore(some.length - 1)} (${reason}), ${isUnlisted ? 'so it cannot be discovered' : effect}; ${remedy}`
         return { code: isUnlisted ? 'registration-refused' : 'catalog-refuses', message }
       },
     )

@@ -1,4 +1,5 @@
 /** The leaf certificates that applications on this host use. */
+import { andMore } from '../../../../base/list-some.ts'
 import type { Condition } from '../../../../domain/condition.ts'
 import { failure } from '../../../../base/failure.ts'
 import type { Meter } from '../../../../domain/metrics.ts'
@@ -68,8 +69,7 @@ export class Leaves {
   #misdated(): Condition[] {
     const [first, ...others] = [...this.#all.values()].filter(clockFaultOf)
     if (!first) return []
-    const more = others.length > 0 ? ` and ${others.length} more` : ''
-    const message = `the certificate for service ${JSON.stringify(first.name.service)}${more} ${clockFaultOf(first)}`
+    const message = `the certificate for service ${JSON.stringify(first.name.service)}${andMore(others.length)} ${clockFaultOf(first)}`
     return [{ code: 'mesh-leaf-not-valid', message }]
   }
 
@@ -77,9 +77,8 @@ export class Leaves {
     const overdue = [...this.#all.values()].filter(({ isOverdue }) => isOverdue)
     const [first] = overdue.toSorted((a, b) => (a.last?.validBeforeMs ?? 0) - (b.last?.validBeforeMs ?? 0))
     if (!first?.last) return []
-    const others = overdue.length > 1 ? ` and ${overdue.length - 1} more` : ''
     const end = `${first.isExpired ? 'expired' : 'expires'} at ${new Date(first.last.validBeforeMs).toISOString()}`
-    const message = `cannot renew the certificate for service ${JSON.stringify(first.name.service)}${others}, which ${end}: ${first.refusal?.body.toString()}`
+    const message = `cannot renew the certificate for service ${JSON.stringify(first.name.service)}${andMore(overdue.length - 1)}, which ${end}: ${first.refusal?.body.toString()}`
     return [{ code: 'mesh-leaf-expiring', message }]
   }
 

@@ -1,4 +1,5 @@
 /** How far the client of one stream is behind, and why. Pure. */
+import { listSome } from '../../../../base/list-some.ts'
 import type { HeldBack } from '../../watch/proxy-state.ts'
 import type { Protocol, Rejection, Response } from '../protocol.ts'
 import type { Fallbacks } from '../rejections/fallbacks.ts'
@@ -100,6 +101,5 @@ export class Progress {
 const rejectionsMax = 64
 
 function some(names: readonly string[]): string {
-  const shown = names.slice(0, 3).map((name) => JSON.stringify(name.slice(0, 256)))
-  return shown.join(', ') + (names.length > 3 ? ` and ${names.length - 3} more` : '')
+  return listSome(names.map((name) => JSON.stringify(name.slice(0, 256))))
 }

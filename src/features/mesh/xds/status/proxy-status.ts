@@ -1,4 +1,5 @@
 /** What an agent knows about one of its proxies, from an Envoy or gRPC stream or from a built-in proxy's reports. */
+import { andMore } from '../../../../base/list-some.ts'
 import type { CertificateFile } from '../../ca/certificate-files.ts'
 import type { HeldBack } from '../../watch/proxy-state.ts'
 import type { ClientNode } from '../messages.ts'
@@ -77,8 +78,8 @@ export function continued(
 }
 
 export function whyHeldBack([first, ...others]: readonly HeldBack[]): string | undefined {
-  const more = others.length > 0 ? ` and ${others.length} more` : ''
   return (
-    first && `it keeps an older configuration for ${JSON.stringify(first.service)}${more}: ${first.reason}`
+    first &&
+    `it keeps an older configuration for ${JSON.stringify(first.service)}${andMore(others.length)}: ${first.reason}`
   )
 }
