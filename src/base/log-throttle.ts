@@ -42,10 +42,15 @@ export class LogThrottle {
   admit(key: unknown = {}): number | undefined {
     const nowMs = this.#clock.nowMs()
     const last = this.#written.get(key)
-    if (last && nowMs - last.atMs < this.#periodMs) return void last.repeats++
+    if (last && nowMs - last.atMs < this.#periodMs) {
+      last.repeats++
+      return undefined
+    }
     const [oldest] = this.#written.values()
-    if (oldest && this.#written.size === this.#linesMax && nowMs - oldest.atMs < this.#periodMs)
-      return void this.#overflow++
+    if (oldest && this.#written.size === this.#linesMax && nowMs - oldest.atMs < this.#periodMs) {
+      this.#overflow++
+      return undefined
+    }
     const omitted = (last?.repeats ?? 0) + this.#overflow
     this.#overflow = 0
     this.#written.set(key, { atMs: nowMs, repeats: 0 })

@@ -3,6 +3,7 @@ import type { LocalServices } from '../../agent/local/local-services.ts'
 import { nameInPath } from '../../api/name-in-path.ts'
 import { elsewhere } from '../../api/remote-datacenter.ts'
 import { failure } from '../../base/failure.ts'
+import { LogThrottle } from '../../base/log-throttle.ts'
 import { withTimeout } from '../../base/timeout.ts'
 import type { AgentConfig } from '../../config/config.ts'
 import type { RegistryReader } from '../../ports/registry.ts'
@@ -39,17 +40,15 @@ interface Parts {
 
 /** How long a request that needs no server waits for one. */
 const optionalProbeMs = 1_000
-const logEveryMs = 60_000
 const loggedMax = 16
 
 export class NamespaceRequests {
   readonly #parts: Parts
-  /** The unknown names and their callers that were logged in this interval. */
-  readonly #logged = new Set<string>()
-  #intervalEndMs = 0
+  readonly #warnings: LogThrottle
 
   constructor(parts: Parts) {
     this.#parts = parts
+    this.#warnings = new LogThrottle(parts.tools.log, parts.tools.clock, { linesMax: loggedMax })
   }
 
   readonly select: Layer = (inDefault) => {
@@ -173,19 +172,10 @@ export class NamespaceRequests {
 
   /** Spring ignores a refused registration, so the log may be the only trace of a mistyped name. */
   #refuse(namespace: string, { caller }: ClassifiedRequest, reply: ApiReply): ApiReply {
-    const { clock, log } = this.#parts.tools
-    if (clock.nowMs() >= this.#intervalEndMs) {
-      this.#logged.clear()
-      this.#intervalEndMs = clock.nowMs() + logEveryMs
-    }
-    const key = `${namespace} ${caller?.remoteAddress}`
-    if (isUnknownNamespace(reply) && this.#logged.size < loggedMax && !this.#logged.has(key)) {
-      this.#logged.add(key)
-      log.warn('refused a request for a namespace that does not exist', {
-        namespace,
-        from: caller?.remoteAddress,
-      })
-    }
+    if (!isUnknownNamespace(reply)) return reply
+    const from = caller?.remoteAddress
+    const message = 'refused a request for a namespace that does not exist'
+    this.#warnings.warn(message, { namespace, from }, `${namespace} ${from}`)
     return reply
   }
 }
