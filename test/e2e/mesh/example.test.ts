@@ -14,7 +14,7 @@ test('it prints what docs/mesh.md shows, needs no agent, and leaves none', async
   const page = readFileSync(join(root, 'docs/mesh.md'), 'utf8')
   const [shown = 'an explanation'] = /^No: web cannot reach db[^`]+/m.exec(page) ?? []
   expect(withoutPorts(stdout)).toContain(withoutPorts(shown))
-  expect(stdout).toMatch(/web calls db: hello from db\n[^]*\(deny\)\nweb calls db: no answer\n/)
+  expect(stdout).toMatch(/web calls db: hello from db\n[^]*\(deny\)\n\nweb calls db: no answer\n/)
   expect(stdout.match(/(?<=^ {2}ok +)\w+/gm)?.join()).toBe('caller,route,instances,certificates,proxy,proxy')
   const [agent] = /127\.0\.0\.1:\d+/.exec(stdout) ?? []
   await expect(fetch(`http://${agent}/v1/agent/self`)).rejects.toMatchObject({
