@@ -1,4 +1,4 @@
-# A web server that is registered because of its labels. See docs/container-services.md.
+# A web server that is registered because of its labels. See docs/containers.md.
 #
 #   docker build -t proconsul .
 #   export DOCKER_GID=$(stat -c %g /var/run/docker.sock)

@@ -111,7 +111,7 @@ groups:
           or label_replace(consul_service_healthy_instances and on (job, instance, namespace) up,
             "namespace", "$1", "exported_namespace", "(.*)")
       # These four need `telemetry.catalog_metrics`, and the first three the history of health. Only the leader has the
-      # series, so they group by job. docs/history.md defines the states. With `ALERTS`, an alert stays while the service
+      # series, so they group by job. docs/monitoring.md defines the states. With `ALERTS`, an alert stays while the service
       # has no healthy instance, and while there is no leader to say that it has recovered.
       - alert: ProconsulServiceDown
         expr: >-

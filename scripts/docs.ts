@@ -25,8 +25,8 @@ import { remedies } from './remedies.ts'
 import { settingSections } from './settings-table.ts'
 
 /** Pages with generated parts. */
-export const pages = ['cli', 'conditions', 'configuration', 'endpoints', 'errors', 'filters', 'metrics'].map(
-  (name) => join(import.meta.dirname, `../docs/${name}.md`),
+export const pages = ['cli', 'conditions', 'configuration', 'endpoints', 'errors', 'metrics'].map((name) =>
+  join(import.meta.dirname, `../docs/${name}.md`),
 )
 
 /** Files that are generated as a whole, by their paths in the repository. */

@@ -102,9 +102,9 @@ export const remedies: Readonly<Record<FailureCode, string>> = {
   'mesh.needs-proof':
     'Send a signing request, which [Vault](encryption.md#vault-as-the-ca) requires. Agents do that by themselves.',
   'service.id-ambiguous':
-    'Give each instance and check its own ID, or send the request from its host. See [which instance a request reaches](hosts-without-an-agent.md#which-instance-a-request-reaches).',
+    'Give each instance and check its own ID, or send the request from its host. See [which instance a request reaches](services.md#hosts-without-an-agent).',
   'service.id-taken':
-    'Give each instance its own ID, for example with its address and port. See [hosts without an agent](hosts-without-an-agent.md#ids).',
+    'Give each instance its own ID, for example with its address and port. See [hosts without an agent](services.md#hosts-without-an-agent).',
   'link.timeout':
     'A write [can still take effect later](failover.md#when-the-outcome-is-unknown), so use `?cas`. Check the server logs.',
   'link.busy': 'Retry later. Look for a client that opens blocking queries and never closes them.',

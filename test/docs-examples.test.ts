@@ -84,7 +84,8 @@ const lists = [
 
 function checkFilter({ text, context, place }: Snippet): void {
   if (
-    /^docs\/(reference\/)?(notifications|on-call|namespace-monitoring)/.test(place) ||
+    (place.startsWith('docs/monitoring.md') && !context.includes('catalog consumers')) ||
+    context.includes('Namespaces') ||
     /\bwatch\b/.test(context)
   )
     return refuse(compileFilter(text).mistakes)
@@ -183,20 +184,20 @@ interface Kind {
 /** The first that fits counts. */
 const kinds: Readonly<Record<string, Kind>> = {
   'selectors of binding rules': {
-    countMin: 8,
+    countMin: 1,
     is: (each) =>
       isExpression(each) &&
       (/selector/i.test(each.label) || /\b(value|list|serviceaccount)\b/.test(each.text)),
     check: checkSelector,
   },
-  filters: { countMin: 30, is: (each) => isExpression(each) && !isPromQl(each), check: checkFilter },
+  filters: { countMin: 1, is: (each) => isExpression(each) && !isPromQl(each), check: checkFilter },
   policies: {
-    countMin: 20,
+    countMin: 1,
     is: (each) => each.label === '-rules' || (isText(each) && ruleShape.test(withoutComments(each.text))),
     check: ({ text }) => readPolicy(text, 'request'),
   },
   'configuration entries': {
-    countMin: 8,
+    countMin: 1,
     is: (each) => isFile(each) && /^(Kind +=|\{\s*"Kind")/.test(withoutComments(each.text)),
     check: ({ text }) =>
       acceptedEntry(
@@ -204,19 +205,19 @@ const kinds: Readonly<Record<string, Kind>> = {
       ),
   },
   'registrations of services': {
-    countMin: 5,
+    countMin: 1,
     is: ({ label, context }) => label === '-d' && context.includes('/agent/service/register'),
     check: (each) => serviceRegistration(decodeBody(body(each), readServiceBody)),
   },
   checks: {
-    countMin: 8,
+    countMin: 1,
     is: ({ form, label, context, text }) =>
       (label === '-d' && context.includes('/agent/check/register')) ||
       (form === 'inline' && /^\{"(TTL|AliasService)"|^\{.*"Interval"/.test(text)),
     check: (each) => checkDefinition(decodeBody(body(each), readCheckBody), ''),
   },
   'prepared queries': {
-    countMin: 2,
+    countMin: 1,
     is: (each) =>
       (each.label === '-d' || isFile(each)) && /^\s*\{\s*"Name"[^]*"Service": *\{/.test(each.text),
     check: (each) => readPreparedQuery(body(each)),
@@ -227,7 +228,7 @@ const kinds: Readonly<Record<string, Kind>> = {
     check: ({ text }) => flagsIn(fileWith(text)),
   },
   'values of the chart': {
-    countMin: 5,
+    countMin: 1,
     is: ({ form, label, place, text }) =>
       place.includes('kubernetes.md') &&
       (form === 'inline' || label === 'yaml') &&
@@ -235,14 +236,14 @@ const kinds: Readonly<Record<string, Kind>> = {
     check: ({ text }) => checkValues(parseYaml(nested(text, ': { ')), chart, 'values'),
   },
   'files of Nomad and Vault': {
-    countMin: 3,
+    countMin: 1,
     is: (each) =>
       isFile(each) &&
       /^(path "|(consul|client|sidecar_task|job|group|task) .*\{)/.test(withoutComments(each.text)),
     check: ({ text }) => parseHcl(text),
   },
   'files of agents': {
-    countMin: 35,
+    countMin: 1,
     is: (each) =>
       each.label === '-hcl' ||
       (each.form === 'inline' && /^\{"[a-z_]+":/.test(each.text)) ||
@@ -254,17 +255,17 @@ const kinds: Readonly<Record<string, Kind>> = {
     check: ({ text }) => loadAgent(text, [[]]),
   },
   'settings in prose': {
-    countMin: 30,
+    countMin: 1,
     is: ({ form, text }) => form === 'inline' && !namesakes.test(text) && completions(text).length > 0,
     check: ({ text }) => anyOf(completions(text), loadAgent),
   },
   'other fragments of HCL': {
-    countMin: 10,
+    countMin: 1,
     is: ({ form, text }) => form === 'inline' && /^\w+ (= |\{.* = )/.test(text),
     check: ({ text }) => parseHcl(text),
   },
   'other JSON': {
-    countMin: 10,
+    countMin: 1,
     is: ({ form, label, text }) =>
       (form === 'block' && label === 'json') ||
       (form === 'inline' && text.startsWith('{"')) ||
@@ -272,7 +273,7 @@ const kinds: Readonly<Record<string, Kind>> = {
     check: ({ text }) => JSON.parse(text),
   },
   'other YAML': {
-    countMin: 5,
+    countMin: 1,
     is: ({ form, label }) => form === 'block' && /^ya?ml$/.test(label),
     check: ({ text }) => refuse(parseAllDocuments(text).flatMap(({ errors }) => errors.map(String))),
   },

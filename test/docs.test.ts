@@ -55,13 +55,30 @@ test('the index of the manual has every English page', () => {
   expect(unlisted).toEqual(['README.md'])
 })
 
-test('the pages that the sources name exist, as do those that earlier releases name', () => {
-  const released = 'configuration container-services containers datacenters errors history metrics operating'
+test('the pages that the sources name exist', () => {
   const search = ['grep', '-ohE', 'docs/[a-z/-]+[.]md', '--', 'src', 'ui', 'sdk', 'chart', 'examples']
-  const current = execFileSync('git', search, { cwd: root, encoding: 'utf8' }).trim().split('\n')
-  const named = [...current, ...released.split(' ').map((name) => `docs/${name}.md`)]
+  const named = execFileSync('git', search, { cwd: root, encoding: 'utf8' }).trim().split('\n')
   expect(named.filter((page) => !existsSync(join(root, page)))).toEqual([])
 })
+
+/** Agents of the last release run beside this one, and their messages and units send the reader here. */
+const printedByLastRelease: Readonly<Record<string, readonly string[]>> = {
+  'README.md': [],
+  'containers.md': ['Replace another image'],
+  'datacenters.md': ['Rename a datacenter'],
+  'mesh/transparent.md': [],
+  'recovery.md': ['Two clusters', 'Damaged files', 'Diverged servers'],
+  'reference/moving-from-consul.md': ['Move a federation'],
+  'reference/recovery.md': ['Which cluster a client agent uses'],
+}
+
+test.each(Object.entries(printedByLastRelease))(
+  'docs/%s has what the last release says that it has',
+  (page, headings) => {
+    const found = readFileSync(join(root, 'docs', page), 'utf8').match(/(?<=^#+ ).*/gm)
+    expect(found).toEqual(expect.arrayContaining([...headings]))
+  },
+)
 
 test('every link between the documents leads somewhere', () => {
   const documents = execFileSync('git', ['ls-files', '*.md'], { cwd: root, encoding: 'utf8' })

@@ -1959,7 +1959,7 @@ export interface Endpoints {
   'PUT /v1/namespace': {
     path: Record<string, never>
     query: {
-      /** Writes only if this is its `ModifyIndex`. With 0, only if it does not exist. A leader of 0.11.0 ignores it. */
+      /** Writes only if this is its `ModifyIndex`. With 0, only if it does not exist. A leader of the previous release ignores it. */
       cas?: number
       dc?: string
     }
@@ -1973,7 +1973,7 @@ export interface Endpoints {
       name: string
     }
     query: {
-      /** Writes only if this is its `ModifyIndex`. With 0, only if it does not exist. A leader of 0.11.0 ignores it. */
+      /** Writes only if this is its `ModifyIndex`. With 0, only if it does not exist. A leader of the previous release ignores it. */
       cas?: number
       dc?: string
     }

@@ -59,7 +59,9 @@ export const plain = 'text/plain'
 /** A parameter that counts whatever its value is, even `false`. */
 export const present = (description: string): Schema => ({ ...flag(description), format: 'presence' })
 
-export const filter = { 'filter?': 'Returns only the items that match this [expression](../filters.md).' }
+export const filter = {
+  'filter?': 'Returns only the items that match this [expression](../http-api.md#filters).',
+}
 export const inNamespace = {
   'Namespace?': text(
     'Its namespace, which responses omit in `default`. In a request, it chooses one as `ns` does.',

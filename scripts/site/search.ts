@@ -17,7 +17,7 @@ function processTerm(term: string): string | null {
 
 /** Guides come before the reference, and both before the notes on releases. */
 function boostDocument(id: string): number {
-  if (/CHANGELOG|CONTRIBUTING|reference\/upgrading|benchmarks/.test(id)) return 0.3
+  if (/CHANGELOG|CONTRIBUTING|benchmarks/.test(id)) return 0.3
   return /\/(?:reference|api)\//.test(id) ? 0.7 : 1
 }
 

@@ -1,4 +1,4 @@
-/** What commands do about the namespace that they are in; see docs/reference/namespaces.md. */
+/** What commands do about the namespace that they are in; see docs/namespaces.md. */
 import { splitAddress } from '../../sdk/src/transport/namespace.ts'
 import { keyPath } from '../domain/key-path.ts'
 import { defaultNamespace, withNamespacePrefix } from '../domain/namespace.ts'

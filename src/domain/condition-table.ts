@@ -63,7 +63,7 @@ export const conditionTable = {
     { followsOutage: true },
   ),
   'cache-outdated': action(
-    'No server is confirming the cache. The agent serves DNS, `?stale` and `?cached` from [the last cached entries](without-servers.md)',
+    'No server is confirming the cache. The agent serves DNS, `?stale` and `?cached` from [the last cached entries](failover.md#when-all-servers-are-down)',
     'Check the servers and the connection to their port (8300)',
     { followsOutage: true },
   ),
@@ -79,11 +79,11 @@ export const conditionTable = {
   ),
   'address-lost': action(
     'The host no longer has the address that the agent binds or advertises, for example after a new DHCP lease. The agent keeps running, and keeps that address',
-    'Restore the address, or [restart the agent](booting.md) with the new one',
+    'Restore the address, or [restart the agent](installing.md#booting-a-host) with the new one',
   ),
   'host-changed': notice(
     'Since the agent started, the host has got another name, its first address, or one that an address template selects. The agent keeps what it found at its start',
-    '[Restart the agent](booting.md), and start it later in the boot',
+    '[Restart the agent](installing.md#booting-a-host), and start it later in the boot',
   ),
   'cache-not-saved': notice(
     'A client agent cannot save its cache, so it would restart with an empty one',
@@ -141,7 +141,7 @@ export const conditionTable = {
     '[Start them from a backup](recovery.md#losing-all-servers)',
   ),
   'agents-too-old': action(
-    'Agents older than 0.11.0 are running in this datacenter, or as servers of another. They are not supported beside this release',
+    'Agents older than the previous release are running in this datacenter, or as servers of another. They are not supported beside this release',
     '[Upgrade](upgrading.md) the agents in the message',
   ),
   'leader-task-failing': action(
@@ -259,7 +259,7 @@ export const conditionTable = {
     'None if you have rebuilt or replaced the cluster. Otherwise [bring the agent back](reference/recovery.md#which-cluster-a-client-agent-uses)',
   ),
   'datacenter-detour': action(
-    'The server reaches another datacenter only [through another local server](datacenters.md#request-forwarding). Requests work, but depend on that server',
+    'The server reaches another datacenter only [through another local server](datacenters.md#connect-two-clusters). Requests work, but depend on that server',
     "Check the firewalls and routes between this server and that datacenter's server port (8300)",
   ),
   'replication-stalled': action(
@@ -281,7 +281,7 @@ export const conditionTable = {
 
   // Cluster services
   'cluster-services-disabled': action(
-    '[Cluster services](hosts-without-an-agent.md) exist, but this server does not set `cluster_services.enabled`. While it is the leader, statuses do not change and heartbeats fail',
+    '[Cluster services](services.md#hosts-without-an-agent) exist, but this server does not set `cluster_services.enabled`. While it is the leader, statuses do not change and heartbeats fail',
     'Enable the setting on that server, or remove the services from the catalog',
   ),
   'external-checks-refused': action(
@@ -302,7 +302,7 @@ export const conditionTable = {
     { followsOutage: true },
   ),
   'probes-failing': action(
-    'The server cannot reach any target of [its checks](hosts-without-an-agent.md#checks). The other servers run its probes',
+    'The server cannot reach any target of [its checks](services.md#hosts-without-an-agent). The other servers run its probes',
     'Check its routes, firewall and `cluster_services.allowed_cidrs`',
   ),
   'many-cluster-checks': action(
@@ -312,15 +312,15 @@ export const conditionTable = {
 
   // Containers
   'docker-unreachable': action(
-    'The [container engine](container-services.md) is not responding. Container services are left unchanged',
+    'The [container engine](containers.md#register-containers-by-their-labels) is not responding. Container services are left unchanged',
     "Start Docker, or fix `DOCKER_HOST` or the socket's permissions",
   ),
   'container-refused': action(
-    'A running container has services but no namespace, so [the guard](reference/namespace-ports.md#files-watches-and-containers) does not register them, or would not without the trial',
+    'A running container has services but no namespace, so [the guard](namespaces.md#choose-a-safe-set-up) does not register them, or would not without the trial',
     'Create the container again with the label `proconsul.namespace`',
   ),
   'kubernetes-unreachable': action(
-    '[Kubernetes](reference/kubernetes.md#failures-and-configuration-changes) is not responding. Registered pods are left unchanged, and another agent may take over the sync',
+    '[Kubernetes](kubernetes.md#register-pods) is not responding. Registered pods are left unchanged, and another agent may take over the sync',
     'Check the API server, the kubeconfig and [the permissions](kubernetes.md#permissions)',
   ),
   'kubernetes-cannot-write': action(
@@ -340,12 +340,12 @@ export const conditionTable = {
 
   // Notifications
   'notifications-failing': action(
-    'A [notification](notifications.md#when-something-goes-wrong) receiver is down or rejects a message. The leader queues the messages and retries',
+    'A [notification](monitoring.md#what-you-can-rely-on) receiver is down or rejects a message. The leader queues the messages and retries',
     'Repair the receiver, or correct the URL or template and reload',
   ),
   'notifications-skipped': notice(
     'In the last hour, a receiver rejected a message and accepted a later one',
-    'Look up the skipped change in [the history](history.md)',
+    'Look up the skipped change in [the history](monitoring.md#what-changed-and-when)',
   ),
   'notifications-limited': action(
     "A watch's filter names a status that never occurs, its namespace does not exist, or its token cannot read some namespaces, nodes or services",

@@ -367,7 +367,7 @@ describe('saving a policy', () => {
 })
 
 test("the manual's policy for an application covers each context that Spring reads, and no other application", () => {
-  const page = readFileSync(join(import.meta.dirname, '../../docs/reference/namespace-policies.md'), 'utf8')
+  const page = readFileSync(join(import.meta.dirname, '../../docs/namespaces.md'), 'utf8')
   const inProd = authorizerIn(compile([/-name=web-prod -rules='([^']*)'/.exec(page)?.[1] ?? '']), 'prod')
   const contexts = ['web', 'web,prod', 'application', 'application,prod']
   const isReadable = (name: string): boolean => inProd.allowsAllBelow('key', 'read', `config/${name}/`)

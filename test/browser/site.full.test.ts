@@ -40,11 +40,11 @@ beforeAll(async () => {
 afterAll(() => browser?.close())
 
 test.each([
-  ['paging through PagerDuty', 'notifications'],
+  ['paging through PagerDuty', 'monitoring'],
   ['rotating a key', 'encryption'],
   ['No cluster leader', 'troubleshooting'],
   ['systemd-resolved', 'dns'],
-  ['restore a backup', 'backups'],
+  ['restore a backup', 'recovery'],
   ['register a service in .NET', 'services'],
   ['canary release', 'draining'],
   ['undo a configuration change', 'keys'],

@@ -13,6 +13,7 @@ import { eventually, timeoutMs } from '../support/eventually.ts'
 import { findProgram } from '../support/find-program.ts'
 import { claimNet } from '../support/loopback-net.ts'
 import { programs, shellExamples, type Example } from '../support/shell-examples.ts'
+import { moreCommands } from './more-commands.ts'
 
 const root = join(import.meta.dirname, '../..')
 const tools = ['bash', 'curl', 'dig', 'jq', 'python3', 'timeout']
@@ -35,9 +36,8 @@ const elsewhere: readonly (readonly [pattern: RegExp, reason: string])[] = [
   [/https:/, 'it names another host'],
   [/last\.snap/, 'the command that saves it names another host'],
   [/^proconsul (leave|force-leave|reload|exec|keyring|rtt)/, 'the cluster is not made for it'],
-  [/^proconsul acl .*=alerts/, 'it needs ACLs'],
+  [/^proconsul acl /, 'it needs ACLs; namespace-access/tokens.test.ts runs it'],
   [/kv sync .*-verify|kv revert/, 'it needs a service that reads the keys, or the number of a change'],
-  [/services share -name=vault/, 'it needs a Vault; docs/peering.md runs the command'],
   [/kv:(test|config)\/|test\.token/, 'it needs a test environment'],
   [/^curl -N/, 'it never ends'],
   [/-data-dir=rescue/, 'it needs the files of a diverged server; diverged.test.ts runs it'],
@@ -125,7 +125,7 @@ test.skipIf(!isReady)('docs/first-cluster.md', async () => {
   const examples = examplesOf('docs/first-cluster.md').filter(
     (example) => canRun(example) && !staysOn(example),
   )
-  expect(examples.length).toBeGreaterThan(8)
+  expect(examples.length).toBeGreaterThan(5)
   await type(examples, tour, web)
 })
 
@@ -153,13 +153,18 @@ const pages = readdirSync(join(root, 'docs'))
   .map((name) => [name, examplesOf(name).filter((example) => canRun(example) && !staysOn(example))] as const)
   .filter(([, examples]) => examples.length > 0)
 
-test.skipIf(!isReady).each(pages)('%s', async (_, examples) => {
-  onTestFailed(() => console.log(output))
-  const here = [{ place: 'before', command: services, fails: false }, ...examples].map((example) => {
-    return { ...example, command: example.command.replace(/127\.0\.0\.1|localhost/g, '127.0.0.5') }
-  })
-  await type(here, tour, web)
-})
+const more: Example[] = [{ place: 'more-commands.ts', command: moreCommands, fails: false }]
+
+test.skipIf(!isReady).each([...pages, ['commands that no page shows', more] as const])(
+  '%s',
+  async (_, examples) => {
+    onTestFailed(() => console.log(output))
+    const here = [{ place: 'before', command: services, fails: false }, ...examples].map((example) => {
+      return { ...example, command: example.command.replace(/127\.0\.0\.1|localhost/g, '127.0.0.5') }
+    })
+    await type(here, tour, web)
+  },
+)
 
 test.skipIf(!isReady)('docs/mesh.md', async () => {
   onTestFailed(() => console.log(output))

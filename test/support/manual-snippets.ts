@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 
 export interface Snippet {
-  /** Such as `docs/locks.md:42`. */
+  /** Such as `docs/keys.md:42`. */
   readonly place: string
   /** `argument`: what a command is given in quotes, or on its standard input. */
   readonly form: 'block' | 'inline' | 'argument'

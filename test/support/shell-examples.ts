@@ -1,7 +1,7 @@
 /** The commands that a page of the manual tells its readers to type. */
 
 export interface Example {
-  /** Where it stands, for messages: `docs/locks.md:42`. */
+  /** Where it stands, for messages: `docs/keys.md:42`. */
   readonly place: string
   /** As it is typed, over several lines perhaps. */
   readonly command: string

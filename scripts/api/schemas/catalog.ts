@@ -124,7 +124,9 @@ export const instance = model('Instance', 'An instance with its node and its hea
   Node: about(node, 'Where it runs.'),
   Service: about(service, 'The instance, with its overrides applied.'),
   Checks: list(check, 'Its own checks, and those of its node.'),
-  'Protected?': flag('It is failing, but [protection](../protection.md) keeps it in use.'),
+  'Protected?': flag(
+    'It is failing, but [protection](../draining.md#protect-against-mass-failure) keeps it in use.',
+  ),
   'WeightsOverridden?': flag('An [override](../draining.md) has changed `Service.Weights`.'),
 })
 
@@ -162,7 +164,7 @@ export const merged = {
   'merge-central-config?': present('Shows proxies with the defaults of config entries filled in.'),
 }
 export const sharedNamesInList =
-  "It omits the local instances of a [shared name](../reference/peering.md#shared-names), and has the peer's instances if the name is listed."
+  "It omits the local instances of a [shared name](../peering.md#use-a-plain-name), and has the peer's instances if the name is listed."
 export const local = { 'local?': present('Shows the catalog alone, as if no name were shared.') }
 export const registered = { 'registered?': present('Shows what was registered, without overrides.') }
 export const healthy = {
@@ -171,7 +173,7 @@ export const healthy = {
   ),
   'protect-status?': choice(
     statuses,
-    'The worst status that the checks of [protected](../protection.md) instances show.',
+    'The worst status that the checks of [protected](../draining.md#protect-against-mass-failure) instances show.',
   ),
 }
 export const zeroWeight = {
@@ -184,7 +186,7 @@ export const zeroWeight = {
 export const ending = optional({
   cause: choice(
     ['crashed', 'failing', 'stopped'],
-    'Why an instance is removed, for the [history](../history.md).',
+    'Why an instance is removed, for the [history](../monitoring.md#what-changed-and-when).',
   ),
   'exit-code': integer('With `cause`: the exit code of its process.'),
   output: 'With `cause`: its last output.',

@@ -87,7 +87,7 @@ exchanged('UpstreamSettings', 'How a proxy calls an upstream.', upstreamConfig, 
   BalanceOutboundConnections: "`exact_balance` spreads connections evenly over Envoy's threads.",
 })
 exchanged('Subset', 'Some instances of a service.', resolverSubset, {
-  Filter: 'An [expression](../filters.md) on the instances.',
+  Filter: 'An [expression](../http-api.md#filters) on the instances.',
   OnlyPassing: 'Excludes instances with a warning.',
 })
 exchanged('LoadBalancer', 'How a proxy chooses an instance.', loadBalancer, {

@@ -113,7 +113,7 @@ export const catalog: Topic = {
   name: 'catalog',
   title: 'Catalog',
   introduction:
-    'Everything that is registered in a datacenter. Write here only for [hosts without an agent](../hosts-without-an-agent.md), because an agent undoes changes to its own node.',
+    'Everything that is registered in a datacenter. Write here only for [hosts without an agent](../services.md#hosts-without-an-agent), because an agent undoes changes to its own node.',
   operations: [
     operation('listDatacenters', 'GET /v1/catalog/datacenters', 'List datacenters', {
       returns: texts('The nearest first.'),

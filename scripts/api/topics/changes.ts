@@ -30,7 +30,7 @@ export const changes: Topic = {
   name: 'changes',
   title: 'Change streams and events',
   introduction:
-    'A [change stream](../watches.md#change-streams) consists of server-sent events: `reset`, a `put` for each current item, `ready`, and then a `put` or `delete` for each change. Their data is JSON. Discard your copy at each `reset`. [User events](../events.md) are messages that gossip spreads, without a guarantee of delivery.',
+    'A [change stream](../http-api.md#change-streams) consists of server-sent events: `reset`, a `put` for each current item, `ready`, and then a `put` or `delete` for each change. Their data is JSON. Discard your copy at each `reset`. [User events](../dns.md#events) are messages that gossip spreads, without a guarantee of delivery.',
   operations: [
     operation('streamKeys', 'GET /v1/watch/kv/{key}', 'Stream the changes of keys', {
       ...stream({ ...ofKey, 'recurse?': present('Follows all keys with this prefix.') }),

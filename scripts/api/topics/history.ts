@@ -80,12 +80,12 @@ const timeline = model('Timeline', 'The status and the last day of a service, in
   Checks: list(object({ CheckID: "The check's ID.", ...since }), 'Its checks.'),
   State: choice(
     [...serviceStates, 'warning', 'critical'],
-    "A service's [state](../history.md). For an instance or node, its status or `flapping`.",
+    "A service's [state](../monitoring.md#what-changed-and-when). For an instance or node, its status or `flapping`.",
   ),
   StateSince: time('When the state began.'),
-  'OutageSince?': time('For a service in an [outage](../reference/history.md#outages): when that began.'),
+  'OutageSince?': time('For a service in an [outage](../monitoring.md#service-states): when that began.'),
   'IncidentSince?': time(
-    'For a service or node that fails: when its [incident](../reference/history.md#outages) began.',
+    'For a service or node that fails: when its [incident](../monitoring.md#service-states) began.',
   ),
   'Instances?': object(
     {
@@ -201,7 +201,7 @@ export const history: Topic = {
   name: 'history',
   title: 'History and notifications',
   introduction:
-    'What [has happened](../history.md) to services and nodes, and who [is told](../notifications.md).',
+    'What [has happened](../monitoring.md#what-changed-and-when) to services and nodes, and who [is told](../monitoring.md#send-alerts).',
   operations: [
     operation('listHealthChanges', 'GET /v1/health/history', 'List health changes', {
       ...reading,

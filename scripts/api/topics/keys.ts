@@ -43,7 +43,7 @@ export const wasHeld = {
   'WasHeld?': flag('For a deletion: the key had a session or an expiry. Missing if that was not recorded.'),
 }
 
-const version = model('KeyVersion', 'A [version](../http-api.md#key-versions) of a key.', {
+const version = model('KeyVersion', 'A [version](../keys.md#key-versions) of a key.', {
   ...membersOf(keyValue, 'Key', 'Namespace', 'LockIndex', 'Session', 'Expire', 'CreateIndex'),
   Time: orNull(time('When it was written, if that is known.')),
   Deleted: flag('The write deleted the key.'),
@@ -71,7 +71,7 @@ const changeSet = model('KeyChangeSet', 'What one write or transaction did below
   Keys: about(list(changedKey), 'Those whose versions are still kept, sorted by name.'),
   'Complete?': flag('With `change`: the versions prove that `Keys` lacks nothing.'),
   'Reasons?': texts(
-    'With `change`: why it may be [incomplete](../reference/keys.md#incomplete-changes). `oldest-change`, `version-limit` or `outside-prefix`.',
+    'With `change`: why it may be [incomplete](../keys.md#key-versions). `oldest-change`, `version-limit` or `outside-prefix`.',
   ),
 })
 
@@ -91,10 +91,10 @@ export const keys: Topic = {
         ...optional({
           flags: keyFlags,
           cas: integer('Writes only if the key has this `ModifyIndex`. 0: only if it does not exist.'),
-          acquire: 'Writes only if this session holds or can take the [lock](../locks.md).',
+          acquire: 'Writes only if this session holds or can take the [lock](../keys.md#locks).',
           release: 'Writes and unlocks, if this session holds the lock.',
           expire: duration(
-            '[Deletes the key](../http-api.md#keys-that-expire) unless it is written again within this time, from `1s` to `24h`.',
+            '[Deletes the key](../keys.md#keys-that-expire) unless it is written again within this time, from `1s` to `24h`.',
           ),
         }),
       },
@@ -154,7 +154,7 @@ export const keys: Topic = {
     }),
     operation('purgeKey', 'DELETE /v1/kv-purge/{key}', 'Delete keys and erase their versions', {
       details:
-        'Erases the [versions](../http-api.md#key-versions) even if the keys no longer exist. This cannot be undone.',
+        'Erases the [versions](../keys.md#key-versions) even if the keys no longer exist. This cannot be undone.',
       needs: '`key:write`, with `recurse` on everything below the prefix',
       parameters: { ...ofKey, 'recurse?': present('Purges all keys with this prefix.') },
       returns: flag('Always `true`. A missing key is no error.'),

@@ -43,7 +43,7 @@ const peering = model('Peering', 'Our half of a link to another cluster or names
   'Meta?': labels('Your own keys and values.'),
   State: choice(
     ['PENDING', 'ESTABLISHING', 'ACTIVE', 'FAILING', 'TERMINATED'],
-    'The [state of the link](../reference/peering.md#states).',
+    'The [state of the link](../peering.md#when-the-link-fails).',
   ),
   StateSince: time('When it entered that state.'),
   'PeerID?': 'On the side that dials: the `ID` of the other half.',

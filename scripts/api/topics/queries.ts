@@ -9,7 +9,7 @@ const query = exchanged('PreparedQuery', 'A stored search for instances.', prepa
   Name: 'A unique name to execute it by, also in DNS as `NAME.query.consul`. For a template, the prefix of such names.',
   Session: 'Deletes the query when this session ends. A query that has no name and is no template needs one.',
   Token: "The secret of a token to search with, instead of the caller's. Reading it needs `acl:write`.",
-  Template: 'Makes it serve [many names](../queries.md#one-query-for-many-names).',
+  Template: 'Makes it serve [many names](../dns.md#one-query-for-many-names).',
   Type: '`name_prefix_match` for a template.',
   Regexp: 'Its groups can be used in `Service`, as `${match(1)}`.',
   RemoveEmptyTags: 'Drops tags that expand to nothing.',
@@ -59,7 +59,7 @@ export const queries: Topic = {
   name: 'queries',
   title: 'Prepared queries',
   introduction:
-    'A [prepared query](../queries.md) is a lookup that is stored under a name. It can fail over to other [datacenters](../datacenters.md), whose servers must have [joined over the WAN](agent.md#join-a-cluster). Create it in the datacenter where clients execute it.',
+    'A [prepared query](../dns.md#prepared-queries) is a lookup that is stored under a name. It can fail over to other [datacenters](../datacenters.md), whose servers must have [joined over the WAN](agent.md#join-a-cluster). Create it in the datacenter where clients execute it.',
   operations: [
     operation('createQuery', 'POST /v1/query', 'Create a query', {
       needs,

@@ -43,7 +43,7 @@ const agentCheck = model('AgentCheck', 'A check as its agent knows it. Its index
 
 const checkDefinition = model(
   'CheckDefinition',
-  'A [check](../checks.md) for an agent to run. One of `HTTP`, `TCP`, `UDP`, `GRPC`, `H2PING`, `OSService`, `TTL`, `Args` and the alias fields selects its type.',
+  'A [check](../services.md#health-checks) for an agent to run. One of `HTTP`, `TCP`, `UDP`, `GRPC`, `H2PING`, `OSService`, `TTL`, `Args` and the alias fields selects its type.',
   optional({
     CheckID:
       'Within a service, the default is `service:ID`, followed by `:1`, `:2` and so on if there are several. Otherwise it is the name.',

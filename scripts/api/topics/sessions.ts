@@ -31,7 +31,7 @@ export const sessions: Topic = {
   name: 'sessions',
   title: 'Sessions',
   introduction:
-    'A session holds [locks](../locks.md). Create one, then [write a key](keys.md#write-a-key) with `acquire`.',
+    'A session holds [locks](../keys.md#locks). Create one, then [write a key](keys.md#write-a-key) with `acquire`.',
   operations: [
     operation('createSession', 'PUT /v1/session/create', 'Create a session', {
       needs,

@@ -100,9 +100,9 @@ const edge = model('Edge', 'One vertex calls another.', {
     object({ Source: 'A service, or `*`.', Destination: 'A service, or `*`.' }),
     'The intention that denies the call. Missing if the default policy does.',
   ),
-  'Optional?': flag('The caller [may work without it](../reference/web-ui.md#overview-and-states).'),
+  'Optional?': flag('The caller [may work without it](../monitoring.md#service-states).'),
 })
-const graph = model('Graph', 'Which service [calls which](../graph.md).', {
+const graph = model('Graph', 'Which service [calls which](../monitoring.md#who-calls-whom).', {
   Vertices: list(either([serviceVertex, hostsVertex]), 'Services and hosts.'),
   Edges: list(edge, 'Calls.'),
   Truncated: flag('There are more edges than fit.'),
@@ -238,7 +238,7 @@ export const webUi: Topic = {
   name: 'web-ui',
   title: 'Internal endpoints for web UIs',
   introduction:
-    'The [web UI](../web-ui.md) and similar tools use these endpoints. Applications should use the others.',
+    'The [web UI](../monitoring.md#the-web-ui) and similar tools use these endpoints. Applications should use the others.',
   operations: [
     operation('listServiceSummaries', 'GET /v1/internal/ui/services', 'Summarize all services', {
       ...reading,

@@ -1,4 +1,4 @@
-/** The health terms used by the API, messages and metrics. docs/reference/history.md defines them. */
+/** The health terms used by the API, messages and metrics. docs/monitoring.md defines them. */
 import type { Loss, Status, Timeline } from './records.ts'
 
 /** The most urgent come first. */

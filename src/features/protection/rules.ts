@@ -1,4 +1,4 @@
-/** The rules of docs/protection.md, numbered as they are there. Pure: they run inside log entries. */
+/** The rules of docs/draining.md, numbered as they are there. Pure: they run inside log entries. */
 import { isMaintenanceId } from '../../domain/check-ids.ts'
 import { markKindOf } from '../../domain/marks.ts'
 import type { ServiceInstance } from '../../state/index.ts'

@@ -1,4 +1,4 @@
-/** Which tags win with `EnableTagOverride`: the table in docs/reference/checks.md, against the leader's real handlers. */
+/** Which tags win with `EnableTagOverride`, against the leader's real handlers. */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'

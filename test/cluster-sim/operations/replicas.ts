@@ -93,7 +93,7 @@ async function failCheck(run: Run, instance: Instance): Promise<boolean> {
   return awaitFailure(run, instance)
 }
 
-/** With the request of docs/reference/history.md, before any check has failed. */
+/** With the request of docs/monitoring.md, before any check has failed. */
 function reportCrash(instance: Instance): Promise<boolean> {
   instance.change({ program: 'dead' })
   return removeFromCatalog(instance, '?cause=crashed&exit-code=1')

@@ -1,4 +1,4 @@
-/** Programs that compete for one lock, by the recipe of docs/locks.md. */
+/** Programs that compete for one lock, by the recipe of docs/keys.md. */
 import { Dice } from '../../model/run/dice.ts'
 import type { Host } from '../cluster/host.ts'
 import { jsonOf, type Reply } from '../cluster/http.ts'

@@ -15,6 +15,7 @@ import { ifFull } from '../../support/full.ts'
 import { claimNet } from '../../support/loopback-net.ts'
 import { Receiver } from '../../support/receiver.ts'
 import { AccessCluster, aclFlag, must, open, root, send } from './cluster.ts'
+import { morePolicies } from './policies.ts'
 
 const net = await claimNet()
 const [issuer, receiver] = [new Issuer(), await Receiver.start()]
@@ -106,10 +107,10 @@ beforeAll(async () => {
       Service: { Service: 'db' },
     })
   }
-  const page = manual('reference/namespace-policies.md')
-  const commands = Array.from(page.matchAll(/^```sh\n([^]*?)^```$/gm), ([, block]) => block)
+  const commands: string[] = manual('namespaces.md').match(/^proconsul acl policy create [^`]*/gm) ?? []
   commands.push(
-    excerpt('notifications.md', /proconsul acl policy create -name=alerts .*\n/),
+    morePolicies,
+    excerpt('monitoring.md', /proconsul acl policy create -name=alerts .*\n/),
     excerpt('cli.md', /proconsul acl policy create -name=metrics .*\n/),
     excerpt('access-control.md', /proconsul acl policy create -name=replication .*\n/),
   )

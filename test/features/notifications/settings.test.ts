@@ -87,11 +87,14 @@ test('a client agent warns of the watch, and runs only the others', () => {
   expect(warnings).toContainEqual(expect.stringContaining('has no effect on a client agent'))
 })
 
-test('the manual has the template of each format, and its examples are valid', () => {
-  const manual = ['notifications.md', 'reference/notifications.md']
-    .map((page) => readFileSync(join(import.meta.dirname, '../../../docs', page), 'utf8'))
-    .join('\n')
-  for (const { template = '' } of Object.values(formats)) expect(manual).toContain(template)
+test.each(Object.entries(formats).filter(([, { template }]) => template !== undefined))(
+  'the template of the format %s can be the start of your own',
+  (_, { template }) => expect(loaded([watch({ template })]).problems).toEqual([]),
+)
+
+test('the manual names each format, and its examples are valid', () => {
+  const manual = readFileSync(join(import.meta.dirname, '../../../docs/monitoring.md'), 'utf8')
+  for (const name of Object.keys(formats)) expect(manual).toContain(`\`${name}\``)
   const examples = [...manual.matchAll(/```hcl\n(.*?)```/gs)]
   expect(
     examples.map(([, text]) => load(`-dev -config-file=${write('example.hcl', text)}`).problems),

@@ -1,4 +1,4 @@
-/** What a host can lack when its agent starts, and what the agents then do. `docs/booting.md` has the same table. */
+/** What a host can lack when its agent starts, and what the agents then do. */
 import { globSync, renameSync } from 'node:fs'
 import { join } from 'node:path'
 import { MockEngine } from '../../features/docker/mock-engine.ts'

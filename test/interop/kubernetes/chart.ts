@@ -243,7 +243,7 @@ export function testChart(apiServer: () => ApiServer): void {
   })
 
   test("the manual's example for listeners refuses nobody, and gives production its own ports", () => {
-    const [, section = ''] = read('docs/reference/kubernetes.md').split('### Namespace listeners')
+    const [, section = ''] = read('docs/kubernetes.md').split('### Namespace listeners')
     const values = parse(/```yaml\n([^`]*)/.exec(section)?.[1] ?? '')
     expect(Object.keys(values.servers.config)).toEqual(['strict_namespaces_trial', 'namespace_listeners'])
     const manifests = render({ ...least, ...values })

@@ -116,7 +116,7 @@ export interface Mode {
 /** Whether this text names a mode whose limit keeps an agent from offering a longer interval of confirmations. */
 export const hasTightLimit = (text: string): boolean => /max_stale|max-age/.test(text)
 
-/** "Staleness limits" in docs/http-api.md, and "Maximum age" in docs/reference/without-servers.md. */
+/** "Consistency" in docs/http-api.md. */
 export const modes: readonly Mode[] = [
   { query: '', ageMaxMs: 0 },
   { query: 'consistent', ageMaxMs: 0 },

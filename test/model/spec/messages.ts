@@ -1,4 +1,4 @@
-/** "Guarantees" in docs/reference/notifications.md: what the receiver of a watch has heard, and must not hear. */
+/** "What you can rely on" in docs/monitoring.md: what the receiver of a watch has heard, and must not hear. */
 import { countsOf, isOut, mayFlap, mustFlap, stateOf, type Fleet } from './states.ts'
 
 /** The filter of each watch. */

@@ -1,4 +1,4 @@
-/** Imports and shared names, from docs/reference/peering.md. One namespace exports, and another imports and has namesakes. */
+/** Imports and shared names, from docs/peering.md. One namespace exports, and another imports and has namesakes. */
 
 export const services = ['web', 'db'] as const
 export type Service = (typeof services)[number]

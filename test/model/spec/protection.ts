@@ -1,5 +1,5 @@
 /**
- * The promises of docs/protection.md. Which instance a new one replaces, and when a window ends, depends on the order and the time
+ * The promises of docs/draining.md. Which instance a new one replaces, and when a window ends, depends on the order and the time
  * in which the servers learn things. So the model bounds how many failed instances are kept, and lets the servers choose them.
  */
 import { keyOf, type Listed } from './world.ts'

@@ -1,4 +1,4 @@
-/** The words for the health of a service, from docs/reference/history.md, and what each operation does to them. */
+/** The words for the health of a service, from docs/monitoring.md, and what each operation does to them. */
 
 export type Health = 'starting' | 'passing' | 'warning' | 'critical'
 export type State = 'passing' | 'starting' | 'degraded' | 'down' | 'gone' | 'maintenance'
