@@ -42,7 +42,7 @@ afterAll(() => browser?.close())
 test.each([
   ['paging through PagerDuty', 'monitoring'],
   ['rotating a key', 'encryption'],
-  ['No cluster leader', 'troubleshooting'],
+  ['No cluster leader', 'recovery'],
   ['systemd-resolved', 'dns'],
   ['restore a backup', 'recovery'],
   ['register a service in .NET', 'services'],
