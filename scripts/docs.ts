@@ -32,7 +32,7 @@ export const pages = ['cli', 'conditions', 'configuration', 'endpoints', 'errors
 /** Files that are generated as a whole, by their paths in the repository. */
 export const generatedFiles: ReadonlyMap<string, string> = new Map([
   ['docs/api/openapi.json', `${JSON.stringify(openApi, undefined, 2)}\n`],
-  ['ui/api.d.ts', declarations],
+  ['sdk/src/gen/api.ts', declarations],
   ...topics.map((topic) => [`docs/api/${topic.name}.md`, pageOf(topic)] as const),
 ])
 

@@ -360,7 +360,7 @@ test.each(retiredIdioms)('instead of $idiom, use $use', ({ idiom, except }) => {
 })
 
 test('files have at most 500 lines, and folders have a clear purpose', () => {
-  const files = execFileSync('git', ['ls-files', '*.ts', '*.mjs', ':!ui/api.d.ts'], {
+  const files = execFileSync('git', ['ls-files', '*.ts', '*.mjs', ':!sdk/src/gen/api.ts'], {
     cwd: root,
     encoding: 'utf8',
   })

@@ -1,40 +1,28 @@
 /** What programs can import from the two packages. */
 import { readFileSync } from 'node:fs'
-import { dirname, join } from 'node:path'
-import { parseAst } from 'rolldown/parseAst'
-import type { ESTree } from 'rolldown/utils'
+import { join } from 'node:path'
+import { SymbolFlags, type NodeHandle, type Project } from 'typescript/sync'
 import { Client } from '../../sdk/src/index.ts'
+import { withProject } from '../../test/support/compiler.ts'
 
 const root = join(import.meta.dirname, '../..')
-const nameOf = (node: ESTree.Node | null): string[] => (node?.type === 'Identifier' ? [node.name] : [])
 
-/** A class or interface also has a name for each public member, such as `Client.lock`. */
-function declaredBy(node: ESTree.Declaration): string[] {
-  if (node.type === 'VariableDeclaration') return node.declarations.flatMap(({ id }) => nameOf(id))
-  const members =
-    node.type === 'ClassDeclaration' || node.type === 'TSInterfaceDeclaration' ? node.body.body : []
-  const keys = members.flatMap((member) => ('key' in member ? nameOf(member.key) : []))
-  return nameOf(node.id).flatMap((name) => [
-    name,
-    ...keys.filter((key) => key !== 'constructor').map((key) => `${name}.${key}`),
-  ])
-}
-
-/** Types count too, so this reads the source instead of importing it. */
-function exportsOf(file: string): string[] {
-  const from = ({ value }: ESTree.StringLiteral): string[] => exportsOf(join(dirname(file), value))
-  return parseAst(readFileSync(file, 'utf8'), { lang: 'ts' }).body.flatMap((node) => {
-    if (node.type === 'ExportAllDeclaration') return from(node.source)
-    if (node.type === 'ExportDefaultDeclaration') return 'default'
-    if (node.type !== 'ExportNamedDeclaration') return []
-    if (node.declaration) return declaredBy(node.declaration)
-    const names = node.specifiers.flatMap(({ exported }) => nameOf(exported))
-    const members = node.source
-      ? from(node.source).filter((each) => names.some((name) => each.startsWith(`${name}.`)))
-      : []
-    return [...names, ...members]
+/** Types count too, so this asks the compiler. A class or record also has a name for each member, such as `Client.lock`. */
+function exportsOf({ program, checker }: Project, file: string): string[] {
+  const source = program.getSourceFile(file)
+  const module = source && checker.getSymbolAtLocation(source)
+  if (!module) throw new Error(`the compiler does not know ${file}`)
+  return checker.getExportsOfModule(module).flatMap((exported) => {
+    const symbol = exported.flags & SymbolFlags.Alias ? checker.getAliasedSymbol(exported) : exported
+    const members = checker
+      .getPropertiesOfType(checker.getDeclaredTypeOfSymbol(symbol))
+      .filter(({ name, declarations }) => /^[a-z]/i.test(name) && !declarations.some(isForeign))
+    return [exported.name, ...members.map(({ name }) => `${exported.name}.${name}`)]
   })
 }
+
+/** Such as the members of strings and errors. */
+const isForeign = ({ path }: NodeHandle): boolean => /\/node_modules\/|\/lib\.[\w.]+\.d\.ts$/.test(path)
 
 /** Such as `Client.kv.get`. The classes of these groups are not exported, and `http` is internal. */
 function clientMethods(): string[] {
@@ -46,17 +34,21 @@ function clientMethods(): string[] {
   )
 }
 
-export function packageExports(): string[] {
+export const packageExports = (): string[] => withProject('tsconfig.json', exportsIn)
+
+function exportsIn(project: Project): string[] {
   const sdk = JSON.parse(readFileSync(join(root, 'sdk/package.json'), 'utf8')) as {
     name: string
     exports: Record<string, { import?: string }>
   }
   const ofSdk = Object.entries(sdk.exports).flatMap(([path, { import: built }]) => {
     const source = built?.replace(/^\.\/dist\/esm(.*)js$/, 'sdk/src$1ts')
-    return source ? exportsOf(join(root, source)).map((name) => `${sdk.name}${path.slice(1)} ${name}`) : []
+    return source
+      ? exportsOf(project, join(root, source)).map((name) => `${sdk.name}${path.slice(1)} ${name}`)
+      : []
   })
   return [
-    ...exportsOf(join(root, 'src/index.ts')).map((name) => `proconsul ${name}`),
+    ...exportsOf(project, join(root, 'src/index.ts')).map((name) => `proconsul ${name}`),
     ...ofSdk,
     ...clientMethods().map((name) => `${sdk.name} ${name}`),
   ].map((name) => `export ${name}`)

@@ -12,7 +12,7 @@ import { sharesOf as explained } from '../../src/features/mesh/explain/health.ts
 import { endpointsOf } from '../../src/features/mesh/watch/endpoints.ts'
 import { emptyProxy } from '../../src/records/proxy.ts'
 import type { CheckStatus, ServiceInstance } from '../../src/state/index.ts'
-import type { Instance } from '../../ui/api.d.ts'
+import type { Instance } from '../../sdk/src/gen/api.ts'
 import { sharesOf as shownShares } from '../../ui/catalog/shares.ts'
 import { usualConfig } from '../dns/dns-world.ts'
 import { aCheck, aNode, aService } from '../state/builders.ts'

@@ -1,5 +1,5 @@
 /** The graph of a company with 150 services in 15 teams. */
-import type { Edge, Graph, ServiceVertex } from '../../ui/api.d.ts'
+import type { Edge, Graph, ServiceVertex } from '../../sdk/src/gen/api.ts'
 
 const productsByTeam = {
   identity: 'auth user',

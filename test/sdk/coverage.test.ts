@@ -1,15 +1,11 @@
-/** Every endpoint has a method in the SDK, whose type has the response's fields. Only what is safe is sent twice. */
-import { readFileSync } from 'node:fs'
+/** Every endpoint has a method in the SDK. Only what is safe is sent twice. */
 import { createServer, type IncomingMessage } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { endpoints as described } from '../../scripts/api/endpoints.ts'
 import { Client } from '../../sdk/src/index.ts'
 import type { Endpoints } from '../../sdk/src/api/endpoints.ts'
-import { operationFor } from '../compat/described.ts'
 import { timeoutMs } from '../support/eventually.ts'
 import { routes } from '../support/routes.ts'
-import { untypedFields } from './fields.ts'
 
 type Groups = { [Name in keyof Client as Client[Name] extends Endpoints ? Name : never]: Client[Name] }
 type Calls<Group> = {
@@ -290,18 +286,4 @@ test('only reads and harmless writes are repeated if they may have been carried 
   expect(harmful).toEqual([])
   const never = ['kv.set', 'kv.delete', 'session.create', 'event.fire', 'agent.leave', 'acl.createToken']
   expect(never.filter((name) => requests.get(name)?.length !== 1)).toEqual([])
-})
-
-test('the type that a method returns has each field of the described response', () => {
-  const responses = [...requests].flatMap(([name, [line = '']]) => {
-    const [method = '', path = ''] = line.split(' ')
-    const endpoint = described.find(({ id }) => id === operationFor(method, path)?.operationId)
-    const schema = endpoint?.responses[200]?.content?.['application/json']
-    return schema ? [[name, schema] as const] : []
-  })
-  expect(responses.length).toBeGreaterThan(100)
-  const untyped = new Set(untypedFields(new Map(responses)))
-  const known = new Set(readFileSync(new URL('untyped-fields.txt', import.meta.url), 'utf8').match(/^\w.*/gm))
-  expect([...untyped.difference(known)], 'add them to sdk/src/records, as optional fields').toEqual([])
-  expect([...known.difference(untyped)], 'remove them from untyped-fields.txt').toEqual([])
 })

@@ -51,7 +51,11 @@ test('a process keeps waiting for a lock while its agent restarts', async () => 
 
 test('a stream that never begins is broken', async () => {
   const client = await clientOf(() => {})
-  const first = linesIn(client.http, '/v1/watch/services', { silenceMs: 50 }).next()
+  const first = linesIn(
+    client.http,
+    { method: 'GET', path: '/v1/watch/services', query: {} },
+    { silenceMs: 50 },
+  ).next()
   await expect(first).rejects.toBeInstanceOf(ConnectionError)
 })
 

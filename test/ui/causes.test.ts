@@ -1,6 +1,6 @@
 /** Which state the web page gives a service, and how it attributes failures to their causes. */
 import { expect, test } from 'vitest'
-import type { Check, Timeline } from '../../ui/api.d.ts'
+import type { Check, Timeline } from '../../sdk/src/gen/api.ts'
 import { causesOf } from '../../ui/catalog/causes.ts'
 import type { ClusterNode } from '../../ui/catalog/cluster-nodes.ts'
 import { listedServices, type Summary } from '../../ui/catalog/listed.ts'

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { precedenceOf } from '../../src/features/mesh/entries/kinds/service-intentions.ts'
 import { decideConnection } from '../../src/features/mesh/intentions/decision.ts'
 import { intention, queryName } from '../../src/features/mesh/intentions/intention.ts'
-import type { Intention } from '../../ui/api.d.ts'
+import type { Intention } from '../../sdk/src/gen/api.ts'
 import * as page from '../../ui/mesh/decision.ts'
 
 test('for every combination of matching and other intentions', () => {

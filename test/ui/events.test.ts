@@ -1,6 +1,6 @@
 /** How the timeline merges and groups events. */
 import { expect, test } from 'vitest'
-import type { HealthChange, KeyEdit } from '../../ui/api.d.ts'
+import type { HealthChange, KeyEdit } from '../../sdk/src/gen/api.ts'
 import { essentials, eventsOf, grouped } from '../../ui/history/events.ts'
 
 /** The index is also the time in seconds. */

@@ -10,7 +10,7 @@ import type {
   ServiceSummary,
   Timeline,
   TrafficChange,
-} from '../../ui/api.d.ts'
+} from '../../sdk/src/gen/api.ts'
 import { folded } from '../../ui/alerts/folding.ts'
 import { causesOf } from '../../ui/catalog/causes.ts'
 import { clusterNodes } from '../../ui/catalog/cluster-nodes.ts'
@@ -98,14 +98,14 @@ function analyse({
         ...denial,
       }
     }),
-  } as Graph
+  } as unknown as Graph
   const nodes = clusterNodes(
     hostNames.map((Node) => ({ Node, Meta: { zone: Node[0] } }) as unknown as Node),
     failing,
     [],
   )
   const summaries = Object.entries(placed).map(
-    ([Name, host]) => ({ Name, Nodes: [host], InstanceCount: 1 }) as ServiceSummary,
+    ([Name, host]) => ({ Name, Nodes: [host], InstanceCount: 1 }) as unknown as ServiceSummary,
   )
   const services = listedServices(summaries, Object.keys(placed).map(timelineOf), failing, {
     failingCalls: failingCallsByService(graph),
@@ -131,7 +131,7 @@ function analyse({
           From,
           To,
           Fields: [''],
-        }) as TrafficChange,
+        }) as unknown as TrafficChange,
     ),
   })
   const failures = causesOf(nodes, services, failing, timelineOf)

@@ -1,5 +1,5 @@
 /** `tsc -p ui` must reject each of these. */
-import type { RaftConfiguration } from '../../ui/api.d.ts'
+import type { RaftConfiguration } from '../../sdk/src/gen/api.ts'
 import { request, type ApiRequest } from '../../ui/data/request.ts'
 import { say } from '../../ui/parts/language.tsx'
 

@@ -1,6 +1,6 @@
 /** Which namespace the page opens, and how the others change its headline. */
 import { expect, test } from 'vitest'
-import type { NamespaceSummary, RaftConfiguration } from '../../ui/api.d.ts'
+import type { NamespaceSummary, RaftConfiguration } from '../../sdk/src/gen/api.ts'
 import { readImport } from '../../ui/keys/import-file.ts'
 import { namespaceToName } from '../../ui/namespaces/choice.ts'
 import { hueOf } from '../../ui/namespaces/colour.ts'
@@ -45,7 +45,9 @@ test.each([
 
 test('a server that is no node of the namespace is not down, but a missing leader counts', () => {
   const kindWith = (Leader: boolean): string => {
-    const cluster = { Servers: [{ ID: '1', Node: 's1', Voter: true, Leader }] } as RaftConfiguration
+    const cluster = {
+      Servers: [{ ID: '1', Node: 's1', Voter: true, Leader }],
+    } as unknown as RaftConfiguration
     return verdictOf({ ...calm, cluster, isOutsideDefault: true }).kind
   }
   expect([true, false].map(kindWith)).toEqual(['all-is-well', 'no-leader'])

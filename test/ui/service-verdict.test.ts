@@ -1,6 +1,6 @@
 /** The one state that all views of the web page show for a service. */
 import { expect, test } from 'vitest'
-import type { Graph, Instance, Timeline } from '../../ui/api.d.ts'
+import type { Graph, Instance, Timeline } from '../../sdk/src/gen/api.ts'
 import { rateInstances } from '../../ui/catalog/instance-verdicts.ts'
 import { callsOf } from '../../ui/graph/calls.ts'
 import { listedService } from '../../ui/catalog/listed.ts'
@@ -31,14 +31,14 @@ const instance = (ID: string, Status = 'passing', CheckID = ID, Service = 'web')
     Node: { Node: 'host' },
     Service: { ID, Service },
     Checks: [{ Node: 'host', CheckID, Status, ServiceID: ID, ServiceName: Service }],
-  }) as Instance
+  }) as unknown as Instance
 const paused = (id: string) => instance(id, 'critical', `_service_maintenance:${id}`)
 function sidecar(id: string, status: string, name = 'web-sidecar-proxy'): Instance {
   const plain = instance(`${id}-proxy`, status, 'listening', name)
   return {
     ...plain,
     Service: { ...plain.Service, Kind: 'connect-proxy', Proxy: { DestinationServiceID: id } },
-  } as Instance
+  } as unknown as Instance
 }
 const timeline = (ServiceName: string, State: string, counts: object) =>
   ({
@@ -107,7 +107,7 @@ test('only calls that are known and needed count against their caller', () => {
       call('spare', 'failover'),
       { ...call('spare', 'gateway', 'deny'), Optional: true },
     ],
-  } as Graph
+  } as unknown as Graph
   expect([...failingCallsByService(graph)]).toEqual([
     ['web', [...failingCalls, { to: 'mail', reason: 'no-instance' }]],
   ])

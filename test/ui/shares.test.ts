@@ -1,13 +1,13 @@
 /** How the web page turns a share of traffic into weights. */
 import { expect, test } from 'vitest'
-import type { Instance } from '../../ui/api.d.ts'
+import type { Instance } from '../../sdk/src/gen/api.ts'
 import { sharesOf, sumOf, weightsFor, withWeight } from '../../ui/catalog/shares.ts'
 import type { Status } from '../../ui/parts/counts.ts'
 
 const some = (count: number, Status: Status = 'passing'): Instance[] =>
   Array.from(
     { length: count },
-    () => ({ Service: { Weights: { Passing: 1, Warning: 1 } }, Checks: [{ Status }] }) as Instance,
+    () => ({ Service: { Weights: { Passing: 1, Warning: 1 } }, Checks: [{ Status }] }) as unknown as Instance,
   )
 
 test.each([

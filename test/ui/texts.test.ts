@@ -47,7 +47,7 @@ test('no two files have a text with the same ID', () => expect(repeated).toEqual
 
 test('every text is used', () => {
   const code = globSync('**/*.{ts,tsx}', { cwd: folder })
-    .filter((file) => !file.startsWith('texts') && file !== 'api.d.ts')
+    .filter((file) => !file.startsWith('texts'))
     .map((file) => readFileSync(join(folder, file), 'utf8'))
     .join('')
   expect(Object.keys(english).filter((id) => !code.includes(`'${id}'`) && !code.includes(`"${id}"`))).toEqual(

@@ -1,6 +1,6 @@
 /** What the page tells the user before an undo, a deletion or an import. */
 import { expect, test } from 'vitest'
-import type { KeyEdit } from '../../ui/api.d.ts'
+import type { KeyEdit } from '../../sdk/src/gen/api.ts'
 import { otherPartsOf } from '../../ui/keys/change-parts.ts'
 import { checkValue } from '../../ui/keys/import-file.ts'
 import { obstacleToUndo } from '../../ui/keys/undo-limits.ts'

@@ -1,7 +1,7 @@
 /** What ACLs refused or left empty. The page only offers the command that would grant it. */
 import type { ComponentChildren } from 'preact'
 import { printable } from '../../src/formats/printable.ts'
-import type { Denial } from '../api.d.ts'
+import type { Denial } from '../../sdk/src/gen/api.ts'
 import { useLive, useOptional, type Live } from '../data/live.ts'
 import { request } from '../data/request.ts'
 import { accessLink, viewLink } from '../parts/addresses.ts'

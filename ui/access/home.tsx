@@ -1,7 +1,7 @@
 /** The user's own token or the login, and a summary of all other ACL records. */
 import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
-import type { Token } from '../api.d.ts'
+import type { Token } from '../../sdk/src/gen/api.ts'
 import { useLive, useOptional } from '../data/live.ts'
 import { request } from '../data/request.ts'
 import { isListener } from '../namespaces/port.ts'

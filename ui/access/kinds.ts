@@ -1,5 +1,5 @@
 /** The kinds of ACL records, with their texts and endpoints. */
-import type { AuthMethod, BindingRule, Policy, PolicySummary, Role, Token } from '../api.d.ts'
+import type { AuthMethod, BindingRule, Policy, PolicySummary, Role, Token } from '../../sdk/src/gen/api.ts'
 import { request, type ApiRequest } from '../data/request.ts'
 import type { TextWith } from '../texts/types.ts'
 

@@ -1,5 +1,5 @@
 /** The steps of a login at an identity provider. They reject with a message for the user. */
-import type { LoginChoice } from '../api.d.ts'
+import type { LoginChoice } from '../../sdk/src/gen/api.ts'
 import { fetchApi, reasonOf } from '../data/client.ts'
 import { request, type ApiRequest } from '../data/request.ts'
 import { root } from '../parts/addresses.ts'

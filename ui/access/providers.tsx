@@ -1,7 +1,7 @@
 /** The buttons that send the user to an identity provider. */
 import type { ComponentChildren } from 'preact'
 import { useLayoutEffect, useState } from 'preact/hooks'
-import type { LoginChoice } from '../api.d.ts'
+import type { LoginChoice } from '../../sdk/src/gen/api.ts'
 import { fetchApi } from '../data/client.ts'
 import { request } from '../data/request.ts'
 import { sentence } from '../parts/language.tsx'

@@ -1,5 +1,5 @@
 /** What a token or role is granted, and how an edit changes that. Pure. */
-import type { Link, Token } from '../api.d.ts'
+import type { Link, Token } from '../../sdk/src/gen/api.ts'
 
 type Grants = Partial<Pick<Token, 'Policies' | 'Roles' | 'ServiceIdentities' | 'NodeIdentities'>>
 

@@ -1,7 +1,7 @@
 /** The list of alerts, folded by the incidents of the overview. */
 import type { ComponentChildren } from 'preact'
 import { useMemo, useState } from 'preact/hooks'
-import type { OpenAlert } from '../api.d.ts'
+import type { OpenAlert } from '../../sdk/src/gen/api.ts'
 import { useFeed } from '../history/feed.ts'
 import { firstFew } from '../history/names.tsx'
 import { CauseRow, DownServices } from '../incidents/rows.tsx'

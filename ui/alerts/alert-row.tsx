@@ -1,6 +1,6 @@
 /** One service, node or condition, with what each watch has reported about it. */
 import type { ComponentChildren } from 'preact'
-import type { OpenAlert } from '../api.d.ts'
+import type { OpenAlert } from '../../sdk/src/gen/api.ts'
 import { SilenceLabel, askToSilence, useSilence } from '../catalog/silences.tsx'
 import type { Actions } from '../parts/actions.tsx'
 import { nodeLink, peerLink, serviceLink, viewLink } from '../parts/addresses.ts'

@@ -1,6 +1,6 @@
 /** The open alerts of all watches, with their silences and the state of delivery. */
 import type { ComponentChildren } from 'preact'
-import type { OpenAlerts } from '../api.d.ts'
+import type { OpenAlerts } from '../../sdk/src/gen/api.ts'
 import { SilenceList } from '../catalog/silences.tsx'
 import { useOptional, type Live } from '../data/live.ts'
 import { request } from '../data/request.ts'

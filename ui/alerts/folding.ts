@@ -1,5 +1,5 @@
 /** Folds the alerts of victims under their likely cause. Every alert is in exactly one group. Pure. */
-import type { OpenAlert } from '../api.d.ts'
+import type { OpenAlert } from '../../sdk/src/gen/api.ts'
 import type { Incident } from '../incidents/incidents.ts'
 
 export interface AlertGroup {

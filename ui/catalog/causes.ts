@@ -5,7 +5,7 @@
 import { isFailure, isMaintenance, isOutage, rankOf, stateOfChecks } from '../parts/vocabulary.ts'
 import type { ClusterNode } from './cluster-nodes.ts'
 import { shareDown, type Listed } from './listed.ts'
-import type { Check, Timeline } from '../api.d.ts'
+import type { Check, Timeline } from '../../sdk/src/gen/api.ts'
 import type { State } from '../parts/vocabulary.ts'
 
 export interface Cause {

@@ -1,6 +1,6 @@
 /** Joins the nodes of the catalog with their status in gossip. Pure. */
 import { alive, failed, left } from './causes.ts'
-import type { Check, Member, Node } from '../api.d.ts'
+import type { Check, Member, Node } from '../../sdk/src/gen/api.ts'
 
 export interface ClusterNode {
   /** Of its agent; empty if it has no agent. */

@@ -1,5 +1,5 @@
 /** The conditions of agents: one group for each code, however many nodes have it. Pure. */
-import type { Condition } from '../api.d.ts'
+import type { Condition } from '../../sdk/src/gen/api.ts'
 
 export interface ConditionGroup {
   readonly code: string

@@ -1,7 +1,7 @@
 /** The consumers of a service or key, and the clients that query missing services. */
 import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
-import type { Consumer } from '../api.d.ts'
+import type { Consumer } from '../../sdk/src/gen/api.ts'
 import { useOptional, type Live } from '../data/live.ts'
 import { request } from '../data/request.ts'
 import { link } from '../history/names.tsx'

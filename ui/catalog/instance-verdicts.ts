@@ -1,5 +1,5 @@
 /** Applies the verdict of services to single instances. Pure. */
-import type { Instance, Timeline } from '../api.d.ts'
+import type { Instance, Timeline } from '../../sdk/src/gen/api.ts'
 import { rankOf, stateOfChecks, type State } from '../parts/vocabulary.ts'
 import { serviceVerdict, type FailingCall, type ServiceVerdict } from './service-verdict.ts'
 

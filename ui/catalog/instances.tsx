@@ -1,7 +1,7 @@
 /** Instances of services: a line each, with their checks and metadata on demand. */
 import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
-import type { Instance } from '../api.d.ts'
+import type { Instance } from '../../sdk/src/gen/api.ts'
 import { Past } from '../history/past.tsx'
 import type { Actions } from '../parts/actions.tsx'
 import { classes } from '../parts/classes.ts'

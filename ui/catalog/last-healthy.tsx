@@ -1,6 +1,6 @@
 /** Warns before an instance or a node is taken away that alone keeps a service up. */
 import type { ComponentChildren } from 'preact'
-import type { ServiceSummary } from '../api.d.ts'
+import type { ServiceSummary } from '../../sdk/src/gen/api.ts'
 import { send } from '../data/client.ts'
 import { request } from '../data/request.ts'
 import { firstFew } from '../history/names.tsx'

@@ -1,7 +1,7 @@
 /** Services as shown in lists, with their state and proxies. Includes services that are gone. */
 import { countChecks, tally } from '../parts/counts.ts'
 import { isFailure, isMaintenance, rankOf, stateOfCounts } from '../parts/vocabulary.ts'
-import type { Check, Instance, ServiceSummary, Timeline } from '../api.d.ts'
+import type { Check, Instance, ServiceSummary, Timeline } from '../../sdk/src/gen/api.ts'
 import type { State } from '../parts/vocabulary.ts'
 import { isOnAny } from './condition-groups.ts'
 import { serviceVerdict, type FailingCall, type HiddenPart, type ServiceVerdict } from './service-verdict.ts'

@@ -1,6 +1,6 @@
 /** Maintenance mode, and the removal of dead nodes and instances. */
 import type { ComponentChildren } from 'preact'
-import type { Check, CatalogOverride } from '../api.d.ts'
+import type { Check, CatalogOverride } from '../../sdk/src/gen/api.ts'
 import { sendIn } from '../data/client.ts'
 import { request } from '../data/request.ts'
 import { shownScope, type Scope } from '../data/scope.ts'

@@ -1,6 +1,6 @@
 /** The nodes of the datacenter shown, and their status. */
 import { useMemo } from 'preact/hooks'
-import type { Check } from '../api.d.ts'
+import type { Check } from '../../sdk/src/gen/api.ts'
 import { useLive, type Live } from '../data/live.ts'
 import { request } from '../data/request.ts'
 import { isInDefault, otherDatacenter } from '../parts/addresses.ts'

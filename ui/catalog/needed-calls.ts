@@ -1,5 +1,5 @@
 /** The calls that services need and that fail, as input for their verdicts. Pure. */
-import type { Graph } from '../api.d.ts'
+import type { Graph } from '../../sdk/src/gen/api.ts'
 import { callsOf } from '../graph/calls.ts'
 import type { FailingCall } from './service-verdict.ts'
 

@@ -1,6 +1,6 @@
 /** One node with its checks and services. */
 import type { ComponentChildren } from 'preact'
-import type { Check, Endpoints, Instance, Timeline } from '../api.d.ts'
+import type { Check, Endpoints, Instance, Timeline } from '../../sdk/src/gen/api.ts'
 import { useLive } from '../data/live.ts'
 import { request } from '../data/request.ts'
 import { useFailingCalls } from '../graph/graph-data.ts'

@@ -1,7 +1,7 @@
 /** The list of all nodes. */
 import type { ComponentChildren } from 'preact'
 import { useMemo } from 'preact/hooks'
-import type { Timeline } from '../api.d.ts'
+import type { Timeline } from '../../sdk/src/gen/api.ts'
 import { useCluster } from '../data/cluster.ts'
 import { useOptional } from '../data/live.ts'
 import { request } from '../data/request.ts'

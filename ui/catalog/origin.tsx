@@ -1,7 +1,7 @@
 /** Who set an override or a silence, why, and for how long. */
 import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
-import type { CatalogOverride } from '../api.d.ts'
+import type { CatalogOverride } from '../../sdk/src/gen/api.ts'
 import { facts } from '../history/names.tsx'
 import { dateOf, lengthOf, say, sentence, verbatim } from '../parts/language.tsx'
 

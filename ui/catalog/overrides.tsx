@@ -1,7 +1,7 @@
 /** The overrides of a service or a node: what they change, who set them and why. */
 import type { ComponentChildren } from 'preact'
 import { useMemo } from 'preact/hooks'
-import type { CatalogOverride, OverrideChange, Service } from '../api.d.ts'
+import type { CatalogOverride, OverrideChange, Service } from '../../sdk/src/gen/api.ts'
 import { sendIn } from '../data/client.ts'
 import { useLive } from '../data/live.ts'
 import { request } from '../data/request.ts'

@@ -1,6 +1,6 @@
 /** Shows instances that stay in use although they fail, because most of their service failed at once. */
 import type { ComponentChildren } from 'preact'
-import type { Instance } from '../api.d.ts'
+import type { Instance } from '../../sdk/src/gen/api.ts'
 import { say } from '../parts/language.tsx'
 
 export function ProtectedMark(): ComponentChildren {

@@ -1,7 +1,7 @@
 /** Estimated round-trip times between nodes, from their network coordinates. */
 import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
-import type { Coordinate } from '../api.d.ts'
+import type { Coordinate } from '../../sdk/src/gen/api.ts'
 import { useOptional } from '../data/live.ts'
 import { request } from '../data/request.ts'
 import { link } from '../history/names.tsx'

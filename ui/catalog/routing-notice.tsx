@@ -1,6 +1,6 @@
 /** Config entries may divide mesh traffic before weights apply. */
 import type { ComponentChildren } from 'preact'
-import type { DiscoveryChain } from '../api.d.ts'
+import type { DiscoveryChain } from '../../sdk/src/gen/api.ts'
 import { useOptional } from '../data/live.ts'
 import { request } from '../data/request.ts'
 import { isInDefault } from '../parts/addresses.ts'

@@ -1,7 +1,7 @@
 /** Runs a check ahead of its interval. */
 import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
-import type { Check } from '../api.d.ts'
+import type { Check } from '../../sdk/src/gen/api.ts'
 import { send } from '../data/client.ts'
 import { request } from '../data/request.ts'
 import type { Actions } from '../parts/actions.tsx'

@@ -1,5 +1,5 @@
 /** What the page of a service loads, and the verdicts that follow from it. */
-import type { Graph, Instance, Timeline } from '../api.d.ts'
+import type { Graph, Instance, Timeline } from '../../sdk/src/gen/api.ts'
 import { useLive, useOptional, type Live } from '../data/live.ts'
 import { request } from '../data/request.ts'
 import { useGraph } from '../graph/graph-data.ts'

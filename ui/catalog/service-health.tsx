@@ -1,7 +1,7 @@
 /** The health of all services, and the words for it. */
 import type { ComponentChildren } from 'preact'
 import { useMemo } from 'preact/hooks'
-import type { Check, ServiceSummary, Timeline } from '../api.d.ts'
+import type { Check, ServiceSummary, Timeline } from '../../sdk/src/gen/api.ts'
 import { send } from '../data/client.ts'
 import { useLive, useOptional, type Live } from '../data/live.ts'
 import { request } from '../data/request.ts'

@@ -1,6 +1,6 @@
 /** One service with all its instances. */
 import type { ComponentChildren } from 'preact'
-import type { Instance } from '../api.d.ts'
+import type { Instance } from '../../sdk/src/gen/api.ts'
 import { link } from '../history/names.tsx'
 import { OwnHistory } from '../history/own-history.tsx'
 import { LastDay } from '../history/past.tsx'

@@ -1,7 +1,7 @@
 /** The list of all services. */
 import type { ComponentChildren } from 'preact'
 import { useMemo } from 'preact/hooks'
-import type { Check, SharedName } from '../api.d.ts'
+import type { Check, SharedName } from '../../sdk/src/gen/api.ts'
 import { useNamespaces } from '../data/namespaces.ts'
 import { facts } from '../history/names.tsx'
 import { Past } from '../history/past.tsx'

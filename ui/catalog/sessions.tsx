@@ -1,6 +1,6 @@
 /** Sessions of a node, which hold locks. */
 import type { ComponentChildren } from 'preact'
-import type { Session } from '../api.d.ts'
+import type { Session } from '../../sdk/src/gen/api.ts'
 import { send } from '../data/client.ts'
 import { useLive } from '../data/live.ts'
 import { request } from '../data/request.ts'

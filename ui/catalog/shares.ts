@@ -1,6 +1,6 @@
 /** How clients that follow weights divide the traffic of a service. Pure. */
 import { countChecks, worst, type Status } from '../parts/counts.ts'
-import type { Instance } from '../api.d.ts'
+import type { Instance } from '../../sdk/src/gen/api.ts'
 
 const weightMax = 65_535
 

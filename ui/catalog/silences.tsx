@@ -1,6 +1,6 @@
 /** Silences, which suppress notifications about a service or a node. Nothing is rendered if the servers do not support them. */
 import type { ComponentChildren } from 'preact'
-import type { Silence } from '../api.d.ts'
+import type { Silence } from '../../sdk/src/gen/api.ts'
 import { send } from '../data/client.ts'
 import { useOptional } from '../data/live.ts'
 import { request } from '../data/request.ts'

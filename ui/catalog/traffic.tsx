@@ -2,7 +2,7 @@
 import type { Signal } from '@preact/signals'
 import type { ComponentChildren } from 'preact'
 import { useMemo } from 'preact/hooks'
-import type { Instance, CatalogOverride, ServiceSplitterEntry } from '../api.d.ts'
+import type { Instance, CatalogOverride, ServiceSplitterEntry } from '../../sdk/src/gen/api.ts'
 import { useOptional } from '../data/live.ts'
 import { request } from '../data/request.ts'
 import type { Actions } from '../parts/actions.tsx'

@@ -2,7 +2,7 @@
 import { signal, type Signal } from '@preact/signals'
 import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
-import type { Instance } from '../api.d.ts'
+import type { Instance } from '../../sdk/src/gen/api.ts'
 import { facts } from '../history/names.tsx'
 import type { Action } from '../parts/actions.tsx'
 import { say, sentence, verbatim } from '../parts/language.tsx'

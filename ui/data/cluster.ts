@@ -1,5 +1,5 @@
 /** Data that the shell and the views share. */
-import type { RaftConfiguration } from '../api.d.ts'
+import type { RaftConfiguration } from '../../sdk/src/gen/api.ts'
 import { useLive, type Live } from './live.ts'
 import { request } from './request.ts'
 

@@ -1,5 +1,5 @@
 /** The namespaces of the datacenter shown. */
-import type { Namespace, NamespaceSummary } from '../api.d.ts'
+import type { Namespace, NamespaceSummary } from '../../sdk/src/gen/api.ts'
 import { onlyNamespace } from '../namespaces/port.ts'
 import { defaultNamespace, namespaceHeader } from '../namespaces/rules.ts'
 import { useLive, useOptional, type Live } from './live.ts'

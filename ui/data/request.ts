@@ -1,9 +1,16 @@
 /** Requests whose path, parameters, body and response are typed by the API description. */
-import type { Endpoints, KeyValue, KeyVersion } from '../api.d.ts'
-import { encodeKey } from '../parts/addresses.ts'
+import {
+  locateAny,
+  queryText,
+  type AnyParts,
+  type Arguments,
+  type ResponseOf,
+  type Route,
+} from '../../sdk/src/transport/request.ts'
 import type { WithExactFlags } from '../parts/exact-flags.ts'
 
-export type Route = keyof Endpoints
+export type { QueryOf, Route } from '../../sdk/src/transport/request.ts'
+
 type Body = string | Uint8Array<ArrayBuffer>
 
 export interface ApiRequest<Response> {
@@ -14,62 +21,20 @@ export interface ApiRequest<Response> {
   readonly response?: Response
 }
 
-/** Parameters that are undefined or false are omitted. The flags of keys are digit strings, which stay exact. */
-export type QueryOf<R extends Route> = {
-  readonly [Name in keyof Endpoints[R]['query']]:
-    | (Name extends 'flags' ? string : Readonly<Endpoints[R]['query'][Name]>)
-    | undefined
-    | false
-}
-
-interface Parts<R extends Route> {
-  readonly query?: QueryOf<R>
-  readonly body?: Endpoints[R]['body']
+interface Raw {
   /** Sent as it is, instead of `body` as JSON. */
   readonly rawBody?: Body
 }
 
-type Arguments<R extends Route> = R extends `${string}{${string}`
-  ? [parts: Parts<R> & { readonly path: Endpoints[R]['path'] }]
-  : [parts?: Parts<R>]
-
-type KeyRead = 'GET /v1/kv/{key}'
-type KeyParts<Query = unknown> = { path: { key: string }; query: QueryOf<KeyRead> & Query }
+/** The flags of keys are read as digit strings, which stay exact. */
+type Parsed<T> = T extends Array<infer Row extends { readonly Flags: number }> ? WithExactFlags<Row>[] : T
 
 /** `request('GET /v1/health/node/{node}', { path: { node }, query: { filter } })` */
-export function request(route: KeyRead, parts: KeyParts<{ keys: true }>): ApiRequest<string[]>
-export function request(
-  route: KeyRead,
-  parts: KeyParts<{ history: true }>,
-): ApiRequest<WithExactFlags<KeyVersion>[]>
-export function request(route: KeyRead, ...parts: Arguments<KeyRead>): ApiRequest<WithExactFlags<KeyValue>[]>
 export function request<R extends Route>(
   route: R,
-  ...parts: Arguments<R>
-): ApiRequest<Endpoints[R]['response']>
-export function request(
-  route: Route,
-  {
-    path = {},
-    query = {},
-    body,
-    rawBody,
-  }: { path?: Record<string, string>; query?: object; body?: unknown; rawBody?: Body } = {},
-): ApiRequest<unknown> {
-  const [method = '', pattern = ''] = route.split(' ')
-  const target = pattern.replaceAll(/\{([^{}]+)\}/g, (_, name: string) =>
-    (name === 'key' ? encodeKey : encodeURIComponent)(path[name] ?? ''),
-  )
-  return { method, url: withQuery(target, query), body: rawBody ?? JSON.stringify(body) }
-}
-
-export function withQuery(path: string, query: object): string {
-  const search = Object.entries(query).flatMap(([name, values]) =>
-    [values]
-      .flat()
-      .filter((value) => value !== undefined && (value !== false || name === 'enable'))
-      // Other flags only have to be present.
-      .map((value) => (value === true && name !== 'enable' ? name : `${name}=${encodeURIComponent(value)}`)),
-  )
-  return search.length > 0 ? `${path}?${search.join('&')}` : path
+  ...parts: Arguments<R, Raw>
+): ApiRequest<Parsed<ResponseOf<R>>>
+export function request(route: Route, parts: AnyParts & Raw = {}): ApiRequest<unknown> {
+  const { method, path, query } = locateAny(route, parts)
+  return { method, url: path + queryText(query), body: parts.rawBody ?? JSON.stringify(parts.body) }
 }

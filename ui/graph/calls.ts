@@ -1,5 +1,10 @@
 /** The graph of calls, and what follows from it: which calls fail, and why. Pure. */
-import type { Edge as ApiEdge, HostsVertex, ServiceVertex, VertexHealth as Health } from '../api.d.ts'
+import type {
+  Edge as ApiEdge,
+  HostsVertex,
+  ServiceVertex,
+  VertexHealth as Health,
+} from '../../sdk/src/gen/api.ts'
 import {
   isUnseen,
   serviceVerdict,

@@ -1,6 +1,6 @@
 /** Loads the graph of calls. */
 import { useMemo } from 'preact/hooks'
-import type { Graph } from '../api.d.ts'
+import type { Graph } from '../../sdk/src/gen/api.ts'
 import { useLive, useOptional, type Live } from '../data/live.ts'
 import { request, type QueryOf } from '../data/request.ts'
 import { lookupsOfAbsent, withPastLookups } from './past-lookups.ts'

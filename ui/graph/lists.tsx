@@ -1,6 +1,6 @@
 /** The facts of the graph as text: the calls of a vertex, and the causes of failures. */
 import type { ComponentChildren } from 'preact'
-import type { Graph } from '../api.d.ts'
+import type { Graph } from '../../sdk/src/gen/api.ts'
 import type { Live } from '../data/live.ts'
 import { ExplainButton, type Call, type Explain } from '../mesh/explain.tsx'
 import { Rows } from '../mesh/rows.tsx'

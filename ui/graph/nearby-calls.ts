@@ -1,6 +1,6 @@
 /** The graph on the page of a service. */
 import { useMemo } from 'preact/hooks'
-import type { Graph } from '../api.d.ts'
+import type { Graph } from '../../sdk/src/gen/api.ts'
 import { isOnAny, outdatedNodes } from '../catalog/condition-groups.ts'
 import { useConditions } from '../catalog/condition-notices.tsx'
 import { useOptional } from '../data/live.ts'

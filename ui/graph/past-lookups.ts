@@ -1,5 +1,5 @@
 /** A lookup is remembered for a day. If it was answered before its service was retired, nothing has failed. Pure. */
-import type { Graph } from '../api.d.ts'
+import type { Graph } from '../../sdk/src/gen/api.ts'
 import { isConfigured, isUsed, type Edge } from './calls.ts'
 
 /** The calls to names without instances for which lookups are the only evidence. */

@@ -1,7 +1,7 @@
 /** The graph around one service, on its page. */
 import type { ComponentChildren } from 'preact'
 import { useMemo, useRef } from 'preact/hooks'
-import type { Graph } from '../api.d.ts'
+import type { Graph } from '../../sdk/src/gen/api.ts'
 import type { Live } from '../data/live.ts'
 import { explainer } from '../mesh/explain.tsx'
 import { ActionOutlet, useActions } from '../parts/actions.tsx'

@@ -1,6 +1,6 @@
 /** Health, traffic, keys and leaders on one time axis. The list below shows the same data as text. */
 import type { ComponentChildren } from 'preact'
-import type { Election } from '../api.d.ts'
+import type { Election } from '../../sdk/src/gen/api.ts'
 import { dayOf, lengthOf, minuteOf, say, sentence, verbatim, written, zoneOf } from '../parts/language.tsx'
 import { toneOf } from '../parts/states.tsx'
 import { Axis, placesOf } from './axis.tsx'

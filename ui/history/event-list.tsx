@@ -2,7 +2,7 @@
 import { useSignal } from '@preact/signals'
 import type { ComponentChildren } from 'preact'
 import { useMemo, useState } from 'preact/hooks'
-import type { HealthChange } from '../api.d.ts'
+import type { HealthChange } from '../../sdk/src/gen/api.ts'
 import { endingDetail, endingTexts } from '../catalog/service-health.tsx'
 import { changeLink, keyLink, nodeLink, serviceLink } from '../parts/addresses.ts'
 import { clusterNow } from '../parts/clock.ts'

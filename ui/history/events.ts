@@ -1,6 +1,6 @@
 /** Merges changes of health, traffic, keys and leaders into one list of events. */
 import { hostOf } from '../catalog/listed.ts'
-import type { Election, HealthChange, KeyEdit, TrafficChange } from '../api.d.ts'
+import type { Election, HealthChange, KeyEdit, TrafficChange } from '../../sdk/src/gen/api.ts'
 import type { State } from '../parts/vocabulary.ts'
 
 interface Moment {

@@ -1,6 +1,6 @@
 /** The events of the cluster, or of one service or node, from the history that the servers keep. */
 import { useMemo } from 'preact/hooks'
-import type { Election } from '../api.d.ts'
+import type { Election } from '../../sdk/src/gen/api.ts'
 import { useOptional, type Live } from '../data/live.ts'
 import { request } from '../data/request.ts'
 import { eventsOf, type Event } from './events.ts'

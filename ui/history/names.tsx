@@ -1,6 +1,6 @@
 /** The names and details in the line of an event. */
 import type { ComponentChildren } from 'preact'
-import type { Author } from '../api.d.ts'
+import type { Author } from '../../sdk/src/gen/api.ts'
 import { list, sentence, verbatim } from '../parts/language.tsx'
 
 const namesMax = 4

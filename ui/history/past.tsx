@@ -1,7 +1,7 @@
 /** How long a service, instance or node has had its status, and its last 24 hours. */
 import type { ComponentChildren } from 'preact'
 import { useMemo } from 'preact/hooks'
-import type { Timeline } from '../api.d.ts'
+import type { Timeline } from '../../sdk/src/gen/api.ts'
 import { classes } from '../parts/classes.ts'
 import { clusterNow } from '../parts/clock.ts'
 import { dateOf, lengthOf, minuteOf, say } from '../parts/language.tsx'

@@ -1,6 +1,6 @@
 /** The timelines of services, instances or nodes. There are none while the servers keep no history. */
 import { useMemo } from 'preact/hooks'
-import type { Timeline } from '../api.d.ts'
+import type { Timeline } from '../../sdk/src/gen/api.ts'
 import { useOptional, type Live } from '../data/live.ts'
 import { request, type QueryOf } from '../data/request.ts'
 

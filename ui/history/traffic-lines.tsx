@@ -1,6 +1,6 @@
 /** Changes of intentions, entries and overrides, and restores, in words. */
 import type { ComponentChildren } from 'preact'
-import type { TrafficChange } from '../api.d.ts'
+import type { TrafficChange } from '../../sdk/src/gen/api.ts'
 import { entryLink, nodeLink, serviceLink, viewLink, withParameters } from '../parts/addresses.ts'
 import { say, sentence, verbatim } from '../parts/language.tsx'
 import type { TextId } from '../texts/types.ts'

@@ -1,5 +1,5 @@
 /** Finds the change that may have started an incident. Events are newest first. Pure. */
-import type { KeyEdit } from '../api.d.ts'
+import type { KeyEdit } from '../../sdk/src/gen/api.ts'
 import type { Calls, Edge } from '../graph/calls.ts'
 import { stateOfChange, type Event, type TrafficEvent } from '../history/events.ts'
 import { isNamedLikeLock, mayHaveBeenHeld } from '../keys/ownership.ts'

@@ -1,6 +1,6 @@
 /** Loads the changes before each failure. On a busy cluster, the latest events do not reach back that far. */
 import { useMemo, useRef } from 'preact/hooks'
-import type { Timeline } from '../api.d.ts'
+import type { Timeline } from '../../sdk/src/gen/api.ts'
 import type { Listed } from '../catalog/listed.ts'
 import { useOptional } from '../data/live.ts'
 import { request } from '../data/request.ts'

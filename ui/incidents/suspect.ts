@@ -1,5 +1,5 @@
 /** Something that may be the cause of failures. Suspects that explain each other form a tree, whose root is an incident. */
-import type { Timeline } from '../api.d.ts'
+import type { Timeline } from '../../sdk/src/gen/api.ts'
 import type { Cause } from '../catalog/causes.ts'
 import type { Vertex } from '../graph/calls.ts'
 import type { TrafficEvent } from '../history/events.ts'

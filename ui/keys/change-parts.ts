@@ -2,7 +2,7 @@
  * Finds the other parts of an import, copy or sync that took several writes. Undoing only the newest would
  * restore 3 of 130 keys, and say “Done”. The servers do not record what belongs together, so this guesses. Pure.
  */
-import type { KeyEdit } from '../api.d.ts'
+import type { KeyEdit } from '../../sdk/src/gen/api.ts'
 
 const gapMsMax = 5_000
 const linksMax = 10

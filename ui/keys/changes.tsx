@@ -1,7 +1,7 @@
 /** Who changed which keys in a folder, and when. */
 import type { ComponentChildren } from 'preact'
 import { useRef, useState } from 'preact/hooks'
-import type { KeyChangeSet } from '../api.d.ts'
+import type { KeyChangeSet } from '../../sdk/src/gen/api.ts'
 import { useLive } from '../data/live.ts'
 import { request } from '../data/request.ts'
 import { facts, firstFew } from '../history/names.tsx'

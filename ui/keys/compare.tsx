@@ -104,7 +104,7 @@ function SourceForm({ pair, datacenters, onSubmit }: SourceFormProps): Component
   const isHere = !isRemote && namespace === pair.target.namespace
   const path = { key: folderOf(typed || pair.target.folder.slice(0, -1)) }
   const near = useOptional(
-    isHere && request('GET /v1/kv/{key}', { path, query: { keys: true, separator: '/' } }),
+    isHere && request('GET /v1/kv/{key}?keys', { path, query: { separator: '/' } }),
     30_000,
   )
   const suggestions = (near.value ?? []).filter(

@@ -76,7 +76,7 @@ function erasure(key: string, confirmAbsence: (scope: Scope) => Promise<void>): 
 export const keyErasure = (key: string): Action => erasure(key, (scope) => deleteKey(scope, key, 0))
 
 const keysIn = (scope: Scope, key: string): Promise<Rows<string>> =>
-  readRows(scope, request('GET /v1/kv/{key}', { path: { key }, query: { keys: true, consistent: true } }))
+  readRows(scope, request('GET /v1/kv/{key}?keys', { path: { key }, query: { consistent: true } }))
 
 /** Resolves with false, and deletes nothing, if a key was written after the listing. */
 async function deleteListed(scope: Scope, key: string, { index }: Rows<string>): Promise<boolean> {

@@ -1,7 +1,7 @@
 /** The keys and folders in a folder. */
 import type { ComponentChildren } from 'preact'
 import { useMemo, useRef, useState } from 'preact/hooks'
-import type { FolderEntry } from '../api.d.ts'
+import type { FolderEntry } from '../../sdk/src/gen/api.ts'
 import { useLive, useOptional } from '../data/live.ts'
 import { request } from '../data/request.ts'
 import { ActionOutlet, useActions, type Actions } from '../parts/actions.tsx'
@@ -76,10 +76,10 @@ function foldersFirst(keys: readonly string[]): readonly string[] {
 
 function FolderContents({ folder }: FolderProps): ComponentChildren {
   const path = { key: folder }
-  const keys = useLive(request('GET /v1/kv/{key}', { path, query: { keys: true, separator: '/' } }))
+  const keys = useLive(request('GET /v1/kv/{key}?keys', { path, query: { separator: '/' } }))
   // A search includes the keys in subfolders.
   const searched = useOptional(
-    searchWords().trim() !== '' && request('GET /v1/kv/{key}', { path, query: { keys: true } }),
+    searchWords().trim() !== '' && request('GET /v1/kv/{key}?keys', { path }),
     30_000,
   )
   const facts = useOptional(request('GET /v1/internal/ui/folder', { query: { prefix: folder } }), 5_000).value

@@ -1,7 +1,7 @@
 /** The versions of a key: who changed what, and how to restore one. */
 import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
-import type { KeyVersion } from '../api.d.ts'
+import type { KeyVersion } from '../../sdk/src/gen/api.ts'
 import { send } from '../data/client.ts'
 import { useOptional, type Live } from '../data/live.ts'
 import { request } from '../data/request.ts'
@@ -17,7 +17,7 @@ import { bytesOf, contentsOf, type KeyRecord } from './value.tsx'
 type Version = WithExactFlags<KeyVersion>
 
 const useHistory = (key: string): Live<Version[]> =>
-  useOptional(request('GET /v1/kv/{key}', { path: { key }, query: { history: true } }))
+  useOptional(request('GET /v1/kv/{key}?history', { path: { key } }))
 
 /** Newest first, beginning with the current value or the deletion of the key. Empty without `key:write`. */
 export const useVersions = (key: string): readonly Version[] => useHistory(key).value ?? []

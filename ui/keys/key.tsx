@@ -96,9 +96,7 @@ function useFormatChoice(name: string, text: string): FormatChoice {
 
 /** A folder with the name of a missing key is often what the user meant. */
 function FolderNotice({ folder }: { folder: string }): ComponentChildren {
-  const keys = useLive(
-    request('GET /v1/kv/{key}', { path: { key: folder }, query: { keys: true, separator: '/' } }),
-  )
+  const keys = useLive(request('GET /v1/kv/{key}?keys', { path: { key: folder }, query: { separator: '/' } }))
   const link = <a href={keyLink(folder)}>{verbatim(folder)}</a>
   return keys.value && <p class="notice warning">{sentence('folderExists', { folder: link })}</p>
 }

@@ -3,7 +3,8 @@ import type { Send } from '../../src/key-plan/apply.ts'
 import { storedKeyOf, type KeyJson, type Steps, type StoredKey } from '../../src/key-plan/content.ts'
 import { searchBytesMax } from '../../src/key-plan/search.ts'
 import { codeOf, fetchApi, isFiltered, isForeign, parseBody, reasonOf } from '../data/client.ts'
-import { request, withQuery, type ApiRequest } from '../data/request.ts'
+import { queryText } from '../../sdk/src/transport/request.ts'
+import { request, type ApiRequest } from '../data/request.ts'
 import { inScope, type Scope } from '../data/scope.ts'
 import { say } from '../parts/language.tsx'
 import { hasAccessControl, selfWhenKnown } from '../parts/self.ts'
@@ -102,7 +103,7 @@ export async function readKeys(scope: Scope, names: readonly string[]): Promise<
 export const senderTo =
   (scope: Scope): Send =>
   async ({ method, path, query = {}, body }) => {
-    const wanted = { method, url: withQuery(path, query), body: body as ApiRequest<unknown>['body'] }
+    const wanted = { method, url: path + queryText(query), body: body as ApiRequest<unknown>['body'] }
     const response = await fetchIn(scope, wanted)
     const index = Number(response.headers.get('X-Consul-Index')) || undefined
     return { status: response.status, text: await response.text(), index }

@@ -1,6 +1,6 @@
 /** The value of a key, in a form that a browser can show and edit. */
 import type { ComponentChildren } from 'preact'
-import type { KeyValue } from '../api.d.ts'
+import type { KeyValue } from '../../sdk/src/gen/api.ts'
 import { kvCommand } from '../parts/addresses.ts'
 import type { WithExactFlags } from '../parts/exact-flags.ts'
 import { saveFile } from '../parts/files.tsx'

@@ -1,6 +1,6 @@
 /** Who may call a service, and whom it may call. */
 import type { ComponentChildren } from 'preact'
-import type { Upstream } from '../api.d.ts'
+import type { Upstream } from '../../sdk/src/gen/api.ts'
 import { useLiveAll } from '../data/live.ts'
 import type { Calls } from '../graph/calls.ts'
 import { HealthMark } from '../graph/wording.tsx'

@@ -1,5 +1,5 @@
 /** The dialogs that change and delete an intention. */
-import type { Intention } from '../api.d.ts'
+import type { Intention } from '../../sdk/src/gen/api.ts'
 import { fetchApi, reasonOf } from '../data/client.ts'
 import { request } from '../data/request.ts'
 import type { Action } from '../parts/actions.tsx'

@@ -1,5 +1,5 @@
 /** Who may call whom, decided as the proxies do. Pure. */
-import type { DiscoveryChain, Intention } from '../api.d.ts'
+import type { DiscoveryChain, Intention } from '../../sdk/src/gen/api.ts'
 
 export type Verdict = 'allow' | 'deny' | 'by-request' | 'unknown'
 export type Ends = Pick<Intention, 'SourceName' | 'SourcePeer' | 'DestinationName'>

@@ -1,6 +1,6 @@
 /** The list of all config entries. */
 import type { ComponentChildren } from 'preact'
-import type { ConfigEntry } from '../api.d.ts'
+import type { ConfigEntry } from '../../sdk/src/gen/api.ts'
 import { useLive } from '../data/live.ts'
 import { request } from '../data/request.ts'
 import { entryLink, viewLink } from '../parts/addresses.ts'

@@ -1,7 +1,7 @@
 /** Edits a config entry as JSON. */
 import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
-import type { ConfigEntry } from '../api.d.ts'
+import type { ConfigEntry } from '../../sdk/src/gen/api.ts'
 import type { Live } from '../data/live.ts'
 import { DifferenceView } from '../keys/difference-view.tsx'
 import { Changes, CodeField, FaultNotice, useSyntaxFault } from '../keys/editor.tsx'

@@ -1,5 +1,5 @@
 /** Converts config entries to and from editable text. Pure. */
-import type { ConfigEntry } from '../api.d.ts'
+import type { ConfigEntry } from '../../sdk/src/gen/api.ts'
 
 export interface EntryId {
   readonly Kind: string

@@ -1,7 +1,7 @@
 /** One config entry. Writes and deletes use check-and-set against the version that the user has seen. */
 import type { ComponentChildren } from 'preact'
 import { useLayoutEffect, useRef } from 'preact/hooks'
-import type { ConfigEntry } from '../api.d.ts'
+import type { ConfigEntry } from '../../sdk/src/gen/api.ts'
 import { useLive } from '../data/live.ts'
 import { request } from '../data/request.ts'
 import { CodeLines } from '../keys/code.tsx'

@@ -2,7 +2,7 @@
 import { signal } from '@preact/signals'
 import type { ComponentChildren } from 'preact'
 import { useLayoutEffect, useState } from 'preact/hooks'
-import type { Explanation } from '../api.d.ts'
+import type { Explanation } from '../../sdk/src/gen/api.ts'
 import { fetchApi, reasonOf } from '../data/client.ts'
 import { request } from '../data/request.ts'
 import type { Calls } from '../graph/calls.ts'

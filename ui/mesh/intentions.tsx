@@ -1,6 +1,6 @@
 /** The list of all intentions. */
 import type { ComponentChildren } from 'preact'
-import type { Intention } from '../api.d.ts'
+import type { Intention } from '../../sdk/src/gen/api.ts'
 import type { Actions } from '../parts/actions.tsx'
 import { ActionOutlet, useActions } from '../parts/actions.tsx'
 import { SearchField } from '../parts/filters.tsx'

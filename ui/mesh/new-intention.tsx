@@ -2,7 +2,7 @@
 import { useSignal } from '@preact/signals'
 import type { ComponentChildren } from 'preact'
 import { useRef } from 'preact/hooks'
-import type { Intention } from '../api.d.ts'
+import type { Intention } from '../../sdk/src/gen/api.ts'
 import { useLive, useOptional, type Live } from '../data/live.ts'
 import { request } from '../data/request.ts'
 import type { Actions } from '../parts/actions.tsx'

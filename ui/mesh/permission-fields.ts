@@ -1,5 +1,5 @@
 /** The HTTP permissions of an intention as the values of a form, and back. Pure. */
-import type { IntentionPermission } from '../api.d.ts'
+import type { IntentionPermission } from '../../sdk/src/gen/api.ts'
 
 export interface HeaderFields {
   readonly name: string

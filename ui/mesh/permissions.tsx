@@ -1,7 +1,7 @@
 /** The form for the HTTP permissions of one intention. */
 import type { ComponentChildren } from 'preact'
 import { useLayoutEffect } from 'preact/hooks'
-import type { Intention } from '../api.d.ts'
+import type { Intention } from '../../sdk/src/gen/api.ts'
 import { useLive, useOptional, type Live } from '../data/live.ts'
 import { request } from '../data/request.ts'
 import { withNamespace } from '../namespaces/label.tsx'

@@ -1,5 +1,5 @@
 /** Mesh queries. They poll, because the views that use them have no connection left for a blocking query. */
-import type { DiscoveryChain, Intention } from '../api.d.ts'
+import type { DiscoveryChain, Intention } from '../../sdk/src/gen/api.ts'
 import { useOptional, type Live } from '../data/live.ts'
 import { request, type ApiRequest } from '../data/request.ts'
 import { queryName, type Verdict } from './decision.ts'

@@ -1,6 +1,6 @@
 /** A discovery chain in a few lines. */
 import type { ComponentChildren } from 'preact'
-import type { DiscoveryChain, ServiceRoute } from '../api.d.ts'
+import type { DiscoveryChain, ServiceRoute } from '../../sdk/src/gen/api.ts'
 import { useOptional } from '../data/live.ts'
 import { duration, list, percent, say, sentence } from '../parts/language.tsx'
 import { chainRequest, current } from './reads.ts'

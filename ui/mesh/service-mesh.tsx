@@ -1,6 +1,6 @@
 /** The mesh section of a service's page. */
 import type { ComponentChildren } from 'preact'
-import type { ConfigEntry, GatewayService, Graph, Instance } from '../api.d.ts'
+import type { ConfigEntry, GatewayService, Graph, Instance } from '../../sdk/src/gen/api.ts'
 import { worstChecksFirst } from '../catalog/causes.ts'
 import { kindText } from '../catalog/proxies.ts'
 import { statusOfInstance } from '../catalog/shares.ts'

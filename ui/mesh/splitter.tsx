@@ -1,7 +1,7 @@
 /** The traffic shares of a service's splitter, and the dialog that changes them. */
 import { signal, type Signal } from '@preact/signals'
 import type { ComponentChildren } from 'preact'
-import type { DiscoveryChain, Instance, ServiceSplitterEntry, Split } from '../api.d.ts'
+import type { DiscoveryChain, Instance, ServiceSplitterEntry, Split } from '../../sdk/src/gen/api.ts'
 import { ShareRow } from '../catalog/share-row.tsx'
 import { useLiveAll, useOptional, type Live } from '../data/live.ts'
 import { request } from '../data/request.ts'

@@ -1,6 +1,6 @@
 /** Intentions and conditions on requests, in words. */
 import type { ComponentChildren } from 'preact'
-import type { Intention, ServiceRoute } from '../api.d.ts'
+import type { Intention, ServiceRoute } from '../../sdk/src/gen/api.ts'
 import { serviceLink, viewLink, withParameters } from '../parts/addresses.ts'
 import { list, say, sentence, verbatim } from '../parts/language.tsx'
 import type { Ends, Verdict } from './decision.ts'

@@ -1,6 +1,6 @@
 /** Creates, changes and deletes a namespace. */
 import type { ComponentChildren } from 'preact'
-import type { Namespace, NamespaceUsage } from '../api.d.ts'
+import type { Namespace, NamespaceUsage } from '../../sdk/src/gen/api.ts'
 import { Rejection, send, sendWarned } from '../data/client.ts'
 import { request, type ApiRequest } from '../data/request.ts'
 import { firstFew } from '../history/names.tsx'

@@ -1,7 +1,7 @@
 /** What fails in the namespaces that are not shown, so that no view looks calm while one of them is down. */
 import type { ComponentChildren } from 'preact'
 import { useMemo } from 'preact/hooks'
-import type { NamespaceSummary } from '../api.d.ts'
+import type { NamespaceSummary } from '../../sdk/src/gen/api.ts'
 import { hasFailed, type Live } from '../data/live.ts'
 import { hasNamespaces, isProductionIn, useNamespaces, useSummaries } from '../data/namespaces.ts'
 import { facts } from '../history/names.tsx'

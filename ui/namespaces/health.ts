@@ -1,5 +1,5 @@
 /** The state of a whole namespace. Pure. */
-import type { NamespaceSummary } from '../api.d.ts'
+import type { NamespaceSummary } from '../../sdk/src/gen/api.ts'
 
 export function stateOfNamespace(summary: NamespaceSummary): 'critical' | 'warning' | 'passing' {
   if (summary.DownServices > 0) return 'critical'

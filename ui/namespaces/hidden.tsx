@@ -1,6 +1,6 @@
 /** A token without rights in a namespace gets empty lists, which would look like a namespace without failures. */
 import type { ComponentChildren } from 'preact'
-import type { NamespaceSummary } from '../api.d.ts'
+import type { NamespaceSummary } from '../../sdk/src/gen/api.ts'
 import type { Live } from '../data/live.ts'
 import { recordIn, useNamespaces, useSummaries } from '../data/namespaces.ts'
 import { sentence } from '../parts/language.tsx'

@@ -1,7 +1,7 @@
 /** All namespaces of a datacenter, with their health and usage. */
 import type { ComponentChildren } from 'preact'
 import { useMemo, useState } from 'preact/hooks'
-import type { Namespace, NamespaceSummary, NamespaceUsage } from '../api.d.ts'
+import type { Namespace, NamespaceSummary, NamespaceUsage } from '../../sdk/src/gen/api.ts'
 import { hasFailed } from '../data/live.ts'
 import { hasNamespaces, namesIn, useNamespaces, useSummaries } from '../data/namespaces.ts'
 import { ActionOutlet, useActions, type Actions } from '../parts/actions.tsx'

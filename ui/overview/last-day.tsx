@@ -1,7 +1,7 @@
 /** The services and nodes that failed in the last 24 hours, even if they have recovered. */
 import type { ComponentChildren } from 'preact'
 import { useMemo } from 'preact/hooks'
-import type { Timeline } from '../api.d.ts'
+import type { Timeline } from '../../sdk/src/gen/api.ts'
 import type { Listed } from '../catalog/listed.ts'
 import { Past } from '../history/past.tsx'
 import { nodeLink, serviceLink } from '../parts/addresses.ts'

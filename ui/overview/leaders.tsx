@@ -1,6 +1,6 @@
 /** The leaders of the last hour, as seen by the agent's own server. */
 import type { ComponentChildren } from 'preact'
-import type { RaftEvent } from '../api.d.ts'
+import type { RaftEvent } from '../../sdk/src/gen/api.ts'
 import { useCluster } from '../data/cluster.ts'
 import { useLive } from '../data/live.ts'
 import { request } from '../data/request.ts'

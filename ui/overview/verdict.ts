@@ -1,5 +1,11 @@
 /** Chooses the overview's headline. Pure, so the cluster simulator can check it. */
-import type { Check, NamespaceSummary, RaftConfiguration, SharedName, Timeline } from '../api.d.ts'
+import type {
+  Check,
+  NamespaceSummary,
+  RaftConfiguration,
+  SharedName,
+  Timeline,
+} from '../../sdk/src/gen/api.ts'
 import { alive, causesOf, type Cause } from '../catalog/causes.ts'
 import {
   isOfNotifications,

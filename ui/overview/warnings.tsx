@@ -1,7 +1,7 @@
 /** The conditions of the datacenter, and those of the agent that serves the page. */
 import type { ComponentChildren } from 'preact'
 import { useMemo, useRef } from 'preact/hooks'
-import type { AgentSelf, Condition } from '../api.d.ts'
+import type { AgentSelf, Condition } from '../../sdk/src/gen/api.ts'
 import { groupConditions, withEarlierOfClients, type ConditionGroup } from '../catalog/condition-groups.ts'
 import { ConditionNotices } from '../catalog/condition-notices.tsx'
 import { useLive, type Live } from '../data/live.ts'

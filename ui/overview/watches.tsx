@@ -1,7 +1,7 @@
 /** Whether notifications are being delivered. */
 import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
-import type { NotificationStatus } from '../api.d.ts'
+import type { NotificationStatus } from '../../sdk/src/gen/api.ts'
 import { send } from '../data/client.ts'
 import { useOptional } from '../data/live.ts'
 import { request } from '../data/request.ts'

@@ -1,5 +1,5 @@
 /** How many checks pass, warn and fail. */
-import type { Check, ServiceSummary } from '../api.d.ts'
+import type { Check, ServiceSummary } from '../../sdk/src/gen/api.ts'
 
 export type Status = Check['Status']
 export type Counts = Record<Status, number>

@@ -3,7 +3,7 @@ import type { ComponentChildren } from 'preact'
 import { duration, say, sentence, verbatim } from './language.tsx'
 import { StateMark, toneOf } from './states.tsx'
 import { isMaintenance, rankOf, states } from './vocabulary.ts'
-import type { Check, Timeline } from '../api.d.ts'
+import type { Check, Timeline } from '../../sdk/src/gen/api.ts'
 import type { State } from './vocabulary.ts'
 import type { Counts } from './counts.ts'
 

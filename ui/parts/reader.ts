@@ -1,6 +1,6 @@
 /** Tracks whose token the page uses, and whether it still exists. Checks at startup, and when a request is rejected for its token. */
 import { signal } from '@preact/signals'
-import type { Token } from '../api.d.ts'
+import type { Token } from '../../sdk/src/gen/api.ts'
 import { codeOf, fetchApi } from '../data/client.ts'
 import { request } from '../data/request.ts'
 import { hasAccessControl, selfWhenKnown } from './self.ts'

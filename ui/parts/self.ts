@@ -1,6 +1,6 @@
 /** The agent that serves this page. */
 import { signal } from '@preact/signals'
-import type { AgentSelf } from '../api.d.ts'
+import type { AgentSelf } from '../../sdk/src/gen/api.ts'
 import { codeOf, fetchApi } from '../data/client.ts'
 import { request } from '../data/request.ts'
 import { shownNamespace } from './addresses.ts'

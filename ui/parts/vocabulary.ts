@@ -1,5 +1,5 @@
 /** The health states. The servers decide which one applies; counts are a fallback where they report none. */
-import type { Check, Timeline } from '../api.d.ts'
+import type { Check, Timeline } from '../../sdk/src/gen/api.ts'
 
 /** Of a service, instance, node or check. */
 export type State = Timeline['State']

@@ -1,6 +1,6 @@
 /** An imported service in a list: that of a peer, or that of all services. */
 import type { ComponentChildren } from 'preact'
-import type { ImportSummary } from '../api.d.ts'
+import type { ImportSummary } from '../../sdk/src/gen/api.ts'
 import { HealthyShare } from '../catalog/service-health.tsx'
 import { facts } from '../history/names.tsx'
 import { NamespaceLabel } from '../namespaces/label.tsx'

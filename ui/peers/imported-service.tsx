@@ -1,6 +1,6 @@
 /** The instances that a peer exports under one name. They belong to the peer, so the page offers no action. */
 import type { ComponentChildren } from 'preact'
-import type { Instance, SharedName } from '../api.d.ts'
+import type { Instance, SharedName } from '../../sdk/src/gen/api.ts'
 import { addressOf } from '../catalog/instances.tsx'
 import { ShortTagList } from '../catalog/tags.tsx'
 import { useOptional } from '../data/live.ts'

@@ -1,5 +1,5 @@
 /** The state of peerings and of what they import. Pure. */
-import type { ImportSummary, PeerSummary, SharedName } from '../api.d.ts'
+import type { ImportSummary, PeerSummary, SharedName } from '../../sdk/src/gen/api.ts'
 import { stateOfCounts, type State } from '../parts/vocabulary.ts'
 
 export type PeerState = PeerSummary['State']

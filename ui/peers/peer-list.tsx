@@ -1,6 +1,6 @@
 /** All peerings of the namespace shown. */
 import type { ComponentChildren } from 'preact'
-import type { PeerSummary, Peering } from '../api.d.ts'
+import type { PeerSummary, Peering } from '../../sdk/src/gen/api.ts'
 import { facts } from '../history/names.tsx'
 import { NamespaceLabel } from '../namespaces/label.tsx'
 import { command, peerLink } from '../parts/addresses.ts'

@@ -1,7 +1,7 @@
 /** One peering: its state, shared names, exports and imports. */
 import type { ComponentChildren } from 'preact'
 import { useMemo } from 'preact/hooks'
-import type { PeerSummary, Peering } from '../api.d.ts'
+import type { PeerSummary, Peering } from '../../sdk/src/gen/api.ts'
 import type { Live } from '../data/live.ts'
 import { link } from '../history/names.tsx'
 import { NamespaceLabel } from '../namespaces/label.tsx'

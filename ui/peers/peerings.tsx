@@ -1,6 +1,6 @@
 /** What the list of peers and the page of one have in common. */
 import type { ComponentChildren } from 'preact'
-import type { Peering } from '../api.d.ts'
+import type { Peering } from '../../sdk/src/gen/api.ts'
 import { hasFailed, useOptional, type Live } from '../data/live.ts'
 import { request } from '../data/request.ts'
 import { clusterNow } from '../parts/clock.ts'

@@ -1,6 +1,6 @@
 /** Names the other side of a peering as a person knows it: a namespace with its colour and mark, or else a peer. */
 import type { ComponentChildren } from 'preact'
-import type { Consumer } from '../api.d.ts'
+import type { Consumer } from '../../sdk/src/gen/api.ts'
 import { link } from '../history/names.tsx'
 import { NamespaceLabel } from '../namespaces/label.tsx'
 import { onlyNamespace } from '../namespaces/port.ts'

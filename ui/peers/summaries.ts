@@ -1,6 +1,6 @@
 /** The peers of the namespace shown, with their shared names. */
 import { useMemo } from 'preact/hooks'
-import type { PeerSummary, SharedName } from '../api.d.ts'
+import type { PeerSummary, SharedName } from '../../sdk/src/gen/api.ts'
 import { useOptional, type Live } from '../data/live.ts'
 import { request, type QueryOf } from '../data/request.ts'
 import { sharedNamesOf, type Imported } from './imports.ts'

@@ -1,7 +1,7 @@
 /** What the global search finds. It loads the names of services, nodes and keys, and searches them in the page. The agent searches the instances. */
 import type { ComponentChildren } from 'preact'
 import { useLayoutEffect, useMemo, useState } from 'preact/hooks'
-import type { ServiceSummary } from '../api.d.ts'
+import type { ServiceSummary } from '../../sdk/src/gen/api.ts'
 import type { Summary } from '../catalog/listed.ts'
 import { ImportMark } from '../peers/import-row.tsx'
 import { withSharedNames, type Imported } from '../peers/imports.ts'
@@ -116,7 +116,7 @@ async function loadNodes(signal: AbortSignal): Promise<Item[]> {
 
 async function loadKeys(signal: AbortSignal): Promise<Item[]> {
   const keys = await read(
-    request('GET /v1/kv/{key}', { path: { key: '' }, query: { keys: true, stale: true } }),
+    request('GET /v1/kv/{key}?keys', { path: { key: '' }, query: { stale: true } }),
     signal,
   )
   return keys.map((key) => itemOf(key, [], () => optionOf(keyLink(key), <i class="key" />, key)))

@@ -221,7 +221,7 @@ export const catalog: Topic = {
       ...consumers,
       parameters: {
         key: 'The key.',
-        'nodes-of': texts('Services whose nodes `X-Proconsul-Nodes-Missing` reports on.'),
+        'nodes-of?': texts('Services whose nodes `X-Proconsul-Nodes-Missing` reports on.'),
         ...filter,
       },
       headers: {

@@ -27,8 +27,8 @@ const adoption = returned(
   adoptionRecord,
   {
     Cluster: "The first eight characters of that cluster's ID.",
-    SetAt: 'When it began.',
-    ExpiresAt: 'When it ends.',
+    SetAt: time('When it began.'),
+    ExpiresAt: time('When it ends.'),
   },
 )
 

@@ -1,3 +1,4 @@
+import type { AuthMethodInput } from '../gen/api.ts'
 import type {
   AuthMethod,
   AuthMethodDefinition,
@@ -9,10 +10,10 @@ import type {
   Role,
   RoleDefinition,
   TemplatedPolicy,
+  TemplateVariables,
   Token,
   TokenDefinition,
 } from '../records/access.ts'
-import { path } from '../transport/query.ts'
 import { Endpoints } from './endpoints.ts'
 import type { ReadOptions, RequestOptions } from './options.ts'
 import type { Read } from './read.ts'
@@ -22,7 +23,7 @@ export class AccessControl extends Endpoints {
   /** Creates the first token, which has all permissions. Works only once. */
   bootstrap({ secret, ...options }: RequestOptions & { readonly secret?: string } = {}): Promise<Token> {
     const body = secret === undefined ? undefined : { BootstrapSecret: secret }
-    return this.write('PUT', path`/v1/acl/bootstrap`, { options, body })
+    return this.write('PUT /v1/acl/bootstrap', { body, options })
   }
 
   /** Exchanges the token of another system for a token of the cluster. */
@@ -34,7 +35,7 @@ export class AccessControl extends Endpoints {
     },
     options?: RequestOptions,
   ): Promise<Token> {
-    return this.write('POST', path`/v1/acl/login`, { options, body: login })
+    return this.write('POST /v1/acl/login', { body: login, options })
   }
 
   /** Starts a user login. Open `AuthURL` in a browser, which is redirected to `RedirectURI` with a state and a code. */
@@ -48,7 +49,7 @@ export class AccessControl extends Endpoints {
     },
     options?: RequestOptions,
   ): Promise<{ readonly AuthURL: string }> {
-    return this.write('POST', path`/v1/acl/oidc/auth-url`, { options, body: login })
+    return this.write('POST /v1/acl/oidc/auth-url', { body: login, options })
   }
 
   /** Completes the login, with the `state`, `code` and `iss` parameters from the browser's redirect. */
@@ -62,67 +63,72 @@ export class AccessControl extends Endpoints {
     },
     options?: RequestOptions,
   ): Promise<Token> {
-    return this.write('POST', path`/v1/acl/oidc/callback`, { options, body: callback })
+    return this.write('POST /v1/acl/oidc/callback', { body: callback, options })
   }
 
   /** Deletes the client's token, which must come from a login. */
-  logout(options?: RequestOptions): Promise<void> {
-    return this.write('POST', path`/v1/acl/logout`, { options })
+  async logout(options?: RequestOptions): Promise<void> {
+    await this.write('POST /v1/acl/logout', { options })
   }
 
   replication(options?: ReadOptions): Read<ReplicationState> {
-    return this.read(path`/v1/acl/replication`, options)
+    return this.read('GET /v1/acl/replication', { options })
   }
 
   /** The client's own token. */
   ownToken(options?: ReadOptions): Read<Token> {
-    return this.read(path`/v1/acl/token/self`, options)
+    return this.read('GET /v1/acl/token/self', { options })
   }
 
   tokens(options?: ReadOptions): Read<readonly Omit<Token, 'SecretID'>[]> {
-    return this.read(path`/v1/acl/tokens`, options)
+    return this.read('GET /v1/acl/tokens', { options })
   }
 
   token(accessorId: string, options?: ReadOptions): Read<Token> {
-    return this.read(path`/v1/acl/token/${accessorId}`, options)
+    return this.read('GET /v1/acl/token/{accessor}', { path: { accessor: accessorId }, options })
   }
 
   createToken(token: TokenDefinition, options?: RequestOptions): Promise<Token> {
-    return this.write('PUT', path`/v1/acl/token`, { options, body: token })
+    return this.write('PUT /v1/acl/token', { body: token, options })
   }
 
   updateToken(accessorId: string, token: TokenDefinition, options?: RequestOptions): Promise<Token> {
-    return this.write('PUT', path`/v1/acl/token/${accessorId}`, { options, body: token })
+    return this.write('PUT /v1/acl/token/{accessor}', {
+      path: { accessor: accessorId },
+      body: token,
+      options,
+    })
   }
 
   cloneToken(
     accessorId: string,
     { description, ...options }: RequestOptions & { readonly description?: string } = {},
   ): Promise<Token> {
-    return this.write('PUT', path`/v1/acl/token/${accessorId}/clone`, {
-      options,
+    return this.write('PUT /v1/acl/token/{accessor}/clone', {
+      path: { accessor: accessorId },
       body: { Description: description },
+      options,
     })
   }
 
   deleteToken(accessorId: string, options?: RequestOptions): Promise<boolean> {
-    return this.write('DELETE', path`/v1/acl/token/${accessorId}`, { options })
+    return this.write('DELETE /v1/acl/token/{accessor}', { path: { accessor: accessorId }, options })
   }
 
   policies(options?: ReadOptions): Read<readonly Omit<Policy, 'Rules'>[]> {
-    return this.read(path`/v1/acl/policies`, options)
+    return this.read('GET /v1/acl/policies', { options }) as Read<readonly Omit<Policy, 'Rules'>[]>
   }
 
   policy(id: string, options?: ReadOptions): Read<Policy> {
-    return this.read(path`/v1/acl/policy/${id}`, options)
+    return this.read('GET /v1/acl/policy/{id}', { path: { id }, options })
   }
 
   policyByName(name: string, options?: ReadOptions): Read<Policy> {
-    return this.read(path`/v1/acl/policy/name/${name}`, options)
+    return this.read('GET /v1/acl/policy/name/{name}', { path: { name }, options })
   }
 
   createPolicy(policy: PolicyDefinition, options?: RequestOptions): Promise<Policy> {
-    return this.write('PUT', path`/v1/acl/policy`, { options, body: policy })
+    return this.write('PUT /v1/acl/policy', { body: policy, options })
   }
 
   /** With `cas`, rejects with the code `access.changed` unless that is still the policy's `ModifyIndex`. */
@@ -131,100 +137,111 @@ export class AccessControl extends Endpoints {
     policy: PolicyDefinition,
     { cas, ...options }: RequestOptions & { readonly cas?: number } = {},
   ): Promise<Policy> {
-    return this.write('PUT', path`/v1/acl/policy/${id}`, { options, query: { cas }, body: policy })
+    return this.write('PUT /v1/acl/policy/{id}', { path: { id }, query: { cas }, body: policy, options })
   }
 
   deletePolicy(id: string, options?: RequestOptions): Promise<boolean> {
-    return this.write('DELETE', path`/v1/acl/policy/${id}`, { options })
+    return this.write('DELETE /v1/acl/policy/{id}', { path: { id }, options })
   }
 
   roles(options?: ReadOptions): Read<readonly Role[]> {
-    return this.read(path`/v1/acl/roles`, options)
+    return this.read('GET /v1/acl/roles', { options })
   }
 
   role(id: string, options?: ReadOptions): Read<Role> {
-    return this.read(path`/v1/acl/role/${id}`, options)
+    return this.read('GET /v1/acl/role/{id}', { path: { id }, options })
   }
 
   roleByName(name: string, options?: ReadOptions): Read<Role> {
-    return this.read(path`/v1/acl/role/name/${name}`, options)
+    return this.read('GET /v1/acl/role/name/{name}', { path: { name }, options })
   }
 
   createRole(role: RoleDefinition, options?: RequestOptions): Promise<Role> {
-    return this.write('PUT', path`/v1/acl/role`, { options, body: role })
+    return this.write('PUT /v1/acl/role', { body: role, options })
   }
 
   updateRole(id: string, role: RoleDefinition, options?: RequestOptions): Promise<Role> {
-    return this.write('PUT', path`/v1/acl/role/${id}`, { options, body: role })
+    return this.write('PUT /v1/acl/role/{id}', { path: { id }, body: role, options })
   }
 
   deleteRole(id: string, options?: RequestOptions): Promise<boolean> {
-    return this.write('DELETE', path`/v1/acl/role/${id}`, { options })
+    return this.write('DELETE /v1/acl/role/{id}', { path: { id }, options })
   }
 
   authMethods(options?: ReadOptions): Read<readonly AuthMethod[]> {
-    return this.read(path`/v1/acl/auth-methods`, options)
+    return this.read('GET /v1/acl/auth-methods', { options }) as Read<readonly AuthMethod[]>
   }
 
   authMethod(name: string, options?: ReadOptions): Read<AuthMethod> {
-    return this.read(path`/v1/acl/auth-method/${name}`, options)
+    return this.read('GET /v1/acl/auth-method/{name}', { path: { name }, options }) as Read<AuthMethod>
   }
 
   createAuthMethod(method: AuthMethodDefinition, options?: RequestOptions): Promise<AuthMethod> {
-    return this.write('PUT', path`/v1/acl/auth-method`, { options, body: method })
+    return this.write('PUT /v1/acl/auth-method', {
+      body: method as AuthMethodInput,
+      options,
+    }) as Promise<AuthMethod>
   }
 
   updateAuthMethod(method: AuthMethodDefinition, options?: RequestOptions): Promise<AuthMethod> {
-    return this.write('PUT', path`/v1/acl/auth-method/${method.Name}`, { options, body: method })
+    return this.write('PUT /v1/acl/auth-method/{name}', {
+      path: { name: method.Name },
+      body: method as AuthMethodInput,
+      options,
+    }) as Promise<AuthMethod>
   }
 
   deleteAuthMethod(name: string, options?: RequestOptions): Promise<boolean> {
-    return this.write('DELETE', path`/v1/acl/auth-method/${name}`, { options })
+    return this.write('DELETE /v1/acl/auth-method/{name}', { path: { name }, options })
   }
 
   bindingRules({ authMethod, ...options }: ReadOptions & { readonly authMethod?: string } = {}): Read<
     readonly BindingRule[]
   > {
-    return this.read(path`/v1/acl/binding-rules`, {
-      ...options,
-      query: { authmethod: authMethod, ...options.query },
-    })
+    return this.read('GET /v1/acl/binding-rules', { query: { authmethod: authMethod }, options }) as Read<
+      readonly BindingRule[]
+    >
   }
 
   bindingRule(id: string, options?: ReadOptions): Read<BindingRule> {
-    return this.read(path`/v1/acl/binding-rule/${id}`, options)
+    return this.read('GET /v1/acl/binding-rule/{id}', { path: { id }, options }) as Read<BindingRule>
   }
 
   createBindingRule(rule: BindingRuleDefinition, options?: RequestOptions): Promise<BindingRule> {
-    return this.write('PUT', path`/v1/acl/binding-rule`, { options, body: rule })
+    return this.write('PUT /v1/acl/binding-rule', { body: rule, options }) as Promise<BindingRule>
   }
 
   updateBindingRule(id: string, rule: BindingRuleDefinition, options?: RequestOptions): Promise<BindingRule> {
-    return this.write('PUT', path`/v1/acl/binding-rule/${id}`, { options, body: rule })
+    return this.write('PUT /v1/acl/binding-rule/{id}', {
+      path: { id },
+      body: rule,
+      options,
+    }) as Promise<BindingRule>
   }
 
   deleteBindingRule(id: string, options?: RequestOptions): Promise<boolean> {
-    return this.write('DELETE', path`/v1/acl/binding-rule/${id}`, { options })
+    return this.write('DELETE /v1/acl/binding-rule/{id}', { path: { id }, options })
   }
 
   templatedPolicies(options?: ReadOptions): Read<Readonly<Record<string, TemplatedPolicy>>> {
-    return this.read(path`/v1/acl/templated-policies`, options)
+    return this.read('GET /v1/acl/templated-policies', { options })
   }
 
   templatedPolicy(name: string, options?: ReadOptions): Read<TemplatedPolicy> {
-    return this.read(path`/v1/acl/templated-policy/name/${name}`, options)
+    return this.read('GET /v1/acl/templated-policy/name/{name}', { path: { name }, options })
   }
 
   /** Returns the policy that a template generates. */
   previewTemplatedPolicy(
     name: string,
-    variables: { readonly Name?: string } = {},
+    variables: TemplateVariables = {},
     options?: RequestOptions,
   ): Promise<Policy> {
-    return this.write('POST', path`/v1/acl/templated-policy/preview/${name}`, {
-      options,
+    return this.write('POST /v1/acl/templated-policy/preview/{name}', {
+      path: { name },
       body: variables,
       isRepeatable: true,
+      options,
     })
   }
 }

@@ -1,10 +1,17 @@
 import type { IncomingHttpHeaders } from 'node:http'
+import type { BodyOf } from '../transport/request.ts'
 import type {
   CatalogDeregistration,
   CatalogRegistration,
   CatalogService,
   Check,
+  Consumer,
+  Consumers,
+  GoneService,
+  HealthChange,
   HealthEntry,
+  HealthTimeline,
+  KeyConsumer,
   Metadata,
   Node,
   NodeCoordinate,
@@ -16,15 +23,13 @@ import type {
   Service,
   Status,
   StoredQuery,
+  TrafficChange,
 } from '../records/catalog.ts'
 import type { NewSilence, Silence } from '../records/cluster.ts'
-import type { Consumer, Consumers, KeyConsumer } from '../records/consumers.ts'
-import type { GoneService, HealthChange, HealthTimeline, TrafficChange } from '../records/history.ts'
 import type { GatewayService } from '../records/mesh.ts'
-import { path } from '../transport/query.ts'
 import { Endpoints } from './endpoints.ts'
 import type { ReadOptions, RequestOptions } from './options.ts'
-import { parseJson, type Read } from './read.ts'
+import { type Read } from './read.ts'
 
 export interface ServiceOptions extends ReadOptions {
   /** Only instances that have all of these tags. */
@@ -35,9 +40,9 @@ export interface ServiceOptions extends ReadOptions {
   readonly near?: string | undefined
 }
 
-function narrowed({ tags, nodeMeta = {}, near, ...options }: ServiceOptions): ReadOptions {
+function narrowed({ tags, nodeMeta = {}, near }: ServiceOptions) {
   const meta = Object.entries(nodeMeta).map(([name, value]) => `${name}:${value}`)
-  return { ...options, query: { tag: tags, near, 'node-meta': meta, ...options.query } }
+  return { tag: tags, near, 'node-meta': meta }
 }
 
 /** Selects overrides: those of a node, of one instance on it, or of a service. */
@@ -49,9 +54,12 @@ export interface OverrideSelection {
   readonly withTag?: string | undefined
 }
 
-function consumersIn<T>(body: Buffer, headers: IncomingHttpHeaders): Consumers<T> {
+function consumersIn<T extends Consumer>(
+  rows: readonly Consumer[],
+  headers: IncomingHttpHeaders,
+): Consumers<T> {
   return {
-    consumers: parseJson<readonly T[]>(body),
+    consumers: rows as readonly T[],
     isIncomplete: headers['x-proconsul-incomplete'] === 'true',
     agentsUnreached: Number(headers['x-proconsul-agents-unreached'] ?? 0),
   }
@@ -60,22 +68,26 @@ function consumersIn<T>(body: Buffer, headers: IncomingHttpHeaders): Consumers<T
 /** Everything that is registered in the datacenter. To find services, use `health`. */
 export class Catalog extends Endpoints {
   datacenters(options?: ReadOptions): Read<readonly string[]> {
-    return this.read(path`/v1/catalog/datacenters`, options)
+    return this.read('GET /v1/catalog/datacenters', { options })
   }
 
   nodes(options: Omit<ServiceOptions, 'tags'> = {}): Read<readonly Node[]> {
-    return this.read(path`/v1/catalog/nodes`, narrowed(options))
+    return this.read('GET /v1/catalog/nodes', { query: narrowed(options), options })
   }
 
   /** The names of all services, with their tags. */
   services(
     options: Pick<ServiceOptions, keyof ReadOptions | 'nodeMeta'> = {},
   ): Read<Readonly<Record<string, readonly string[]>>> {
-    return this.read(path`/v1/catalog/services`, narrowed(options))
+    return this.read('GET /v1/catalog/services', { query: narrowed(options), options })
   }
 
   service(name: string, options: ServiceOptions = {}): Read<readonly CatalogService[]> {
-    return this.read(path`/v1/catalog/service/${name}`, narrowed(options))
+    return this.read('GET /v1/catalog/service/{service}', {
+      path: { service: name },
+      query: narrowed(options),
+      options,
+    }) as Read<readonly CatalogService[]>
   }
 
   /** Null if there is no such node. */
@@ -83,7 +95,10 @@ export class Catalog extends Endpoints {
     name: string,
     options?: ReadOptions,
   ): Read<{ readonly Node: Node; readonly Services: Readonly<Record<string, Service>> } | null> {
-    return this.read(path`/v1/catalog/node/${name}`, options)
+    return this.read('GET /v1/catalog/node/{node}', { path: { node: name }, options }) as Read<{
+      readonly Node: Node
+      readonly Services: Readonly<Record<string, Service>>
+    } | null>
   }
 
   /** Null if there is no such node. */
@@ -91,16 +106,19 @@ export class Catalog extends Endpoints {
     name: string,
     options?: ReadOptions,
   ): Read<{ readonly Node: Node; readonly Services: readonly Service[] } | null> {
-    return this.read(path`/v1/catalog/node-services/${name}`, options)
+    return this.read('GET /v1/catalog/node-services/{node}', { path: { node: name }, options }) as Read<{
+      readonly Node: Node
+      readonly Services: readonly Service[]
+    } | null>
   }
 
   /** Writes without an agent, for services on hosts that have none. */
   register(registration: CatalogRegistration, options?: RequestOptions): Promise<boolean> {
-    return this.write('PUT', path`/v1/catalog/register`, { options, body: registration })
+    return this.write('PUT /v1/catalog/register', { body: registration, options })
   }
 
   deregister(what: CatalogDeregistration, options?: RequestOptions): Promise<boolean> {
-    return this.write('PUT', path`/v1/catalog/deregister`, { options, body: what })
+    return this.write('PUT /v1/catalog/deregister', { body: what, options })
   }
 
   /**
@@ -111,19 +129,28 @@ export class Catalog extends Endpoints {
     service: string,
     { peers, ...options }: { readonly peers?: boolean } & ReadOptions = {},
   ): Read<Consumers> {
-    const request = { ...options, query: { peers, ...options.query } }
-    return this.read(path`/v1/catalog/consumers/${service}`, request, { decode: consumersIn<Consumer> })
+    return this.read('GET /v1/catalog/consumers/{service}', {
+      path: { service },
+      decode: consumersIn<Consumer>,
+      query: { peers },
+      options,
+    })
   }
 
   /** Who has read the key, and whether they have its current version. Only in Proconsul. */
   keyConsumers(key: string, options?: ReadOptions): Read<Consumers<KeyConsumer>> {
-    return this.read(path`/v1/catalog/key-consumers/${key}`, options, { decode: consumersIn<KeyConsumer> })
+    return this.read('GET /v1/catalog/key-consumers/{key}', {
+      path: { key: { encoded: encodeURIComponent(key) } },
+      decode: consumersIn<KeyConsumer>,
+      options,
+    })
   }
 
   /** Lists the consumers that queried services with no instances. Only in Proconsul. */
   missingServices(options?: ReadOptions): Read<Consumers<Consumer & { readonly Service: string }>> {
-    return this.read(path`/v1/catalog/missing-services`, options, {
+    return this.read('GET /v1/catalog/missing-services', {
       decode: consumersIn<Consumer & { readonly Service: string }>,
+      options,
     })
   }
 
@@ -131,8 +158,8 @@ export class Catalog extends Endpoints {
   overrides({ node, serviceId, service, withTag, ...options }: OverrideSelection & ReadOptions = {}): Read<
     readonly Override[]
   > {
-    const query = { node, 'service-id': serviceId, service, 'with-tag': withTag, ...options.query }
-    return this.read(path`/v1/catalog/overrides`, { ...options, query })
+    const query = { node, 'service-id': serviceId, service, 'with-tag': withTag }
+    return this.read('GET /v1/catalog/overrides', { query, options })
   }
 
   /** Drains or reweighs instances on any host. Omitted parts are unchanged; a list is applied atomically. Only in Proconsul. */
@@ -140,7 +167,7 @@ export class Catalog extends Endpoints {
     change: OverrideChange | readonly OverrideChange[],
     options?: RequestOptions,
   ): Promise<boolean> {
-    return this.write('PUT', path`/v1/catalog/override`, { options, body: change })
+    return this.write('PUT /v1/catalog/override', { body: change, options })
   }
 
   /** Removes these parts, or all. `node` alone means the node's own override. False if there was none. Only in Proconsul. */
@@ -155,17 +182,21 @@ export class Catalog extends Endpoints {
     options?: RequestOptions,
   ): Promise<boolean> {
     const query = { node, 'service-id': serviceId, service, 'with-tag': withTag, part: parts }
-    return this.write('DELETE', path`/v1/catalog/override`, { options, query })
+    return this.write('DELETE /v1/catalog/override', { query, options })
   }
 
   /** The proxies, native instances and terminating gateways through which the mesh reaches a service. */
   connect(name: string, options: ServiceOptions = {}): Read<readonly CatalogService[]> {
-    return this.read(path`/v1/catalog/connect/${name}`, narrowed(options))
+    return this.read('GET /v1/catalog/connect/{service}', {
+      path: { service: name },
+      query: narrowed(options),
+      options,
+    }) as Read<readonly CatalogService[]>
   }
 
   /** The services that a gateway serves. */
   gatewayServices(gateway: string, options?: ReadOptions): Read<readonly GatewayService[]> {
-    return this.read(path`/v1/catalog/gateway-services/${gateway}`, options)
+    return this.read('GET /v1/catalog/gateway-services/{gateway}', { path: { gateway }, options })
   }
 }
 
@@ -174,10 +205,7 @@ export interface HealthOptions extends ServiceOptions {
   readonly passing?: boolean | undefined
 }
 
-const healthy = ({ passing = false, ...options }: HealthOptions): ReadOptions => {
-  const narrow = narrowed(options)
-  return { ...narrow, query: { passing, ...narrow.query } }
-}
+const healthy = (options: HealthOptions) => ({ passing: options.passing, ...narrowed(options) })
 
 export interface TimelineOptions extends ReadOptions {
   /** Each of these filters takes one name or a list of names. */
@@ -220,15 +248,12 @@ export class Health extends Endpoints {
     peering,
     ...options
   }: Partial<Record<'service' | 'node' | 'peering', string>> & ReadOptions = {}): Read<readonly Silence[]> {
-    return this.read(path`/v1/health/silences`, {
-      ...options,
-      query: { service, node, peering, ...options.query },
-    })
+    return this.read('GET /v1/health/silences', { query: { service, node, peering }, options })
   }
 
   /** Suppresses new notifications about a service, node or peer, and replaces its earlier silence. Only in Proconsul. */
   silence(silence: NewSilence, options?: RequestOptions): Promise<boolean> {
-    return this.write('PUT', path`/v1/health/silence`, { options, body: silence })
+    return this.write('PUT /v1/health/silence', { body: silence, options })
   }
 
   /** False if there was no silence. Only in Proconsul. */
@@ -236,25 +261,33 @@ export class Health extends Endpoints {
     target: { readonly service: string } | { readonly node: string } | { readonly peering: string },
     options?: RequestOptions,
   ): Promise<boolean> {
-    return this.write('DELETE', path`/v1/health/silence`, { options, query: { ...target } })
+    return this.write('DELETE /v1/health/silence', { query: { ...target }, options })
   }
 
   service(name: string, options: HealthOptions = {}): Read<readonly HealthEntry[]> {
-    return this.read(path`/v1/health/service/${name}`, healthy(options))
+    return this.read('GET /v1/health/service/{service}', {
+      path: { service: name },
+      query: healthy(options),
+      options,
+    }) as Read<readonly HealthEntry[]>
   }
 
   /** The checks of a service. */
   checks(service: string, options: ServiceOptions = {}): Read<readonly Check[]> {
-    return this.read(path`/v1/health/checks/${service}`, narrowed(options))
+    return this.read('GET /v1/health/checks/{service}', {
+      path: { service },
+      query: narrowed(options),
+      options,
+    })
   }
 
   /** The checks of a node. */
   node(name: string, options?: ReadOptions): Read<readonly Check[]> {
-    return this.read(path`/v1/health/node/${name}`, options)
+    return this.read('GET /v1/health/node/{node}', { path: { node: name }, options })
   }
 
   state(state: Status | 'any', options: ServiceOptions = {}): Read<readonly Check[]> {
-    return this.read(path`/v1/health/state/${state}`, narrowed(options))
+    return this.read('GET /v1/health/state/{state}', { path: { state }, query: narrowed(options), options })
   }
 
   /** Health changes, newest first. Only in Proconsul. */
@@ -272,17 +305,16 @@ export class Health extends Endpoints {
       states: options.states,
       search: options.search,
       ...period,
-      ...options.query,
     }
-    return this.read(path`/v1/health/history`, { ...options, query })
+    return this.read('GET /v1/health/history', { query, options })
   }
 
   /** Changes to intentions, config entries and overrides, as well as restores, newest first. Only in Proconsul. */
   trafficChanges(options: TrafficChangeOptions = {}): Read<readonly TrafficChange[]> {
     const { service, node, instance, limit, search } = options
     const period = { since: timeText(options.since), until: timeText(options.until) }
-    const query = { service, node, instance, limit, search, ...period, ...options.query }
-    return this.read(path`/v1/health/traffic-changes`, { ...options, query })
+    const query = { service, node, instance, limit, search, ...period }
+    return this.read('GET /v1/health/traffic-changes', { query, options })
   }
 
   /** The timelines of services, including those that are gone. */
@@ -296,50 +328,64 @@ export class Health extends Endpoints {
     options?: TimelineOptions,
   ): Read<readonly HealthTimeline[]>
   timelines(
-    of: string,
+    of: 'services' | 'instances' | 'nodes',
     options: TimelineOptions & { readonly gone?: boolean } = {},
   ): Read<readonly (HealthTimeline | GoneService)[]> {
     const { service, node, instance, failing, gone } = options
-    const query = { of, service, node, instance, failing, gone, ...options.query }
-    return this.read(path`/v1/health/timelines`, { ...options, query })
+    const query = { of, service, node, instance, failing, gone }
+    return this.read('GET /v1/health/timelines', { query, options }) as Read<
+      readonly (HealthTimeline | GoneService)[]
+    >
   }
 
   /** Dismisses a service that is gone. Resolves with false if the service is not gone. Only in Proconsul. */
   dismiss(name: string, options?: RequestOptions): Promise<boolean> {
-    return this.write('DELETE', path`/v1/health/gone/${name}`, { options })
+    return this.write('DELETE /v1/health/gone/{service}', { path: { service: name }, options })
   }
 
   /** The proxies, native instances and terminating gateways through which the mesh reaches a service. */
   connect(name: string, options: HealthOptions = {}): Read<readonly HealthEntry[]> {
-    return this.read(path`/v1/health/connect/${name}`, healthy(options))
+    return this.read('GET /v1/health/connect/{service}', {
+      path: { service: name },
+      query: healthy(options),
+      options,
+    }) as Read<readonly HealthEntry[]>
   }
 
   /** The ingress gateways that serve a service. */
   ingress(name: string, options: HealthOptions = {}): Read<readonly HealthEntry[]> {
-    return this.read(path`/v1/health/ingress/${name}`, healthy(options))
+    return this.read('GET /v1/health/ingress/{service}', {
+      path: { service: name },
+      query: healthy(options),
+      options,
+    }) as Read<readonly HealthEntry[]>
   }
 }
 
 /** Prepared queries: stored searches for services. */
 export class Queries extends Endpoints {
   list(options?: ReadOptions): Read<readonly StoredQuery[]> {
-    return this.read(path`/v1/query`, options)
+    return this.read('GET /v1/query', { options }) as Read<readonly StoredQuery[]>
   }
 
   get(id: string, options?: ReadOptions): Read<readonly StoredQuery[]> {
-    return this.read(path`/v1/query/${id}`, options)
+    return this.read('GET /v1/query/{id}', { path: { id }, options }) as Read<readonly StoredQuery[]>
   }
 
   create(query: PreparedQuery, options?: RequestOptions): Promise<{ readonly ID: string }> {
-    return this.write('POST', path`/v1/query`, { options, body: query })
+    return this.write('POST /v1/query', { body: query as BodyOf<'POST /v1/query'>, options })
   }
 
   update(id: string, query: PreparedQuery, options?: RequestOptions): Promise<void> {
-    return this.write('PUT', path`/v1/query/${id}`, { options, body: query })
+    return this.write('PUT /v1/query/{id}', {
+      path: { id },
+      body: query as BodyOf<'POST /v1/query'>,
+      options,
+    })
   }
 
   delete(id: string, options?: RequestOptions): Promise<void> {
-    return this.write('DELETE', path`/v1/query/${id}`, { options })
+    return this.write('DELETE /v1/query/{id}', { path: { id }, options })
   }
 
   /** Finds the instances, in another datacenter if the query specifies that. */
@@ -347,15 +393,18 @@ export class Queries extends Endpoints {
     idOrName: string,
     { limit, near, ...options }: ReadOptions & { readonly limit?: number; readonly near?: string } = {},
   ): Read<QueryResult> {
-    return this.read(path`/v1/query/${idOrName}/execute`, {
-      ...options,
-      query: { limit, near, ...options.query },
-    })
+    return this.read('GET /v1/query/{query}/execute', {
+      path: { query: idOrName },
+      query: { limit, near },
+      options,
+    }) as Read<QueryResult>
   }
 
   /** The query that a name leads to, with its template filled in. */
   explain(name: string, options?: ReadOptions): Read<{ readonly Query: StoredQuery }> {
-    return this.read(path`/v1/query/${name}/explain`, options)
+    return this.read('GET /v1/query/{query}/explain', { path: { query: name }, options }) as Read<{
+      readonly Query: StoredQuery
+    }>
   }
 }
 
@@ -364,18 +413,24 @@ export class Coordinates extends Endpoints {
   datacenters(
     options?: ReadOptions,
   ): Read<readonly { readonly Datacenter: string; readonly Coordinates: readonly NodeCoordinate[] }[]> {
-    return this.read(path`/v1/coordinate/datacenters`, options)
+    return this.read('GET /v1/coordinate/datacenters', { options }) as Read<
+      readonly { readonly Datacenter: string; readonly Coordinates: readonly NodeCoordinate[] }[]
+    >
   }
 
   nodes(options?: ReadOptions): Read<readonly NodeCoordinate[]> {
-    return this.read(path`/v1/coordinate/nodes`, options)
+    return this.read('GET /v1/coordinate/nodes', { options }) as Read<readonly NodeCoordinate[]>
   }
 
   node(name: string, options?: ReadOptions): Read<readonly NodeCoordinate[]> {
-    return this.read(path`/v1/coordinate/node/${name}`, options, { absent: { data: [] } })
+    return this.read('GET /v1/coordinate/node/{node}', {
+      path: { node: name },
+      absent: { data: [] },
+      options,
+    }) as Read<readonly NodeCoordinate[]>
   }
 
   update(coordinate: NodeCoordinate, options?: RequestOptions): Promise<void> {
-    return this.write('PUT', path`/v1/coordinate/update`, { options, body: coordinate })
+    return this.write('PUT /v1/coordinate/update', { body: coordinate, options })
   }
 }

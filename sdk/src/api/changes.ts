@@ -4,7 +4,7 @@
  */
 import type { HealthEntry } from '../records/catalog.ts'
 import type { KeyRecord } from '../records/keys.ts'
-import { keyPath, path } from '../transport/query.ts'
+import { locate, type Located } from '../transport/request.ts'
 import type { HealthOptions } from './catalog.ts'
 import { Endpoints } from './endpoints.ts'
 import type { ReadOptions } from './options.ts'
@@ -35,8 +35,10 @@ export class ChangeStreams extends Endpoints {
     prefix: string,
     options: ReadOptions = {},
   ): Changes<StreamedKey, { readonly Key: string; readonly Previous: KeyRecord | null }> {
-    const place = keyPath(prefix).replace('/v1/kv/', '/v1/watch/kv/')
-    return this.#follow(place, { ...options, query: { recurse: true, ...options.query } })
+    return this.#follow(
+      locate('GET /v1/watch/kv/{key}', { path: { key: prefix }, query: { recurse: true } }),
+      options,
+    )
   }
 
   service(
@@ -46,19 +48,20 @@ export class ChangeStreams extends Endpoints {
     HealthEntry,
     { readonly Node: string; readonly ServiceID: string; readonly ServiceName: string }
   > {
-    return this.#follow(path`/v1/watch/service/${name}`, {
-      ...options,
-      query: { passing, tag: options.tags, ...options.query },
-    })
+    const query = { passing, tag: options.tags }
+    return this.#follow(
+      locate('GET /v1/watch/service/{service}', { path: { service: name }, query }),
+      options,
+    )
   }
 
   services(
     options?: ReadOptions,
   ): Changes<{ readonly Name: string; readonly Tags: readonly string[] }, { readonly Name: string }> {
-    return this.#follow(path`/v1/watch/services`, options)
+    return this.#follow(locate('GET /v1/watch/services'), options)
   }
 
-  async *#follow<Put, Gone>(place: string, { index, ...options }: ReadOptions = {}): Changes<Put, Gone> {
+  async *#follow<Put, Gone>(place: Located, { index, ...options }: ReadOptions = {}): Changes<Put, Gone> {
     const headers = { Accept: 'text/event-stream', ...(index && { 'Last-Event-ID': String(index) }) }
     const lines = linesIn(this.http, place, { ...options, headers, silenceMs })
     for await (const { name, data, id } of eventsIn(lines)) {

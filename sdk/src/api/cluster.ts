@@ -9,7 +9,7 @@ import type {
   NotificationTrial,
   RaftConfiguration,
 } from '../records/cluster.ts'
-import { path } from '../transport/query.ts'
+import { locate } from '../transport/request.ts'
 import { Endpoints } from './endpoints.ts'
 import { parametersOf, type ReadOptions, type RequestOptions } from './options.ts'
 import type { Read } from './read.ts'
@@ -17,19 +17,19 @@ import type { Read } from './read.ts'
 export class ClusterStatus extends Endpoints {
   /** The address of the leader; empty if there is none. */
   leader(options?: ReadOptions): Read<string> {
-    return this.read(path`/v1/status/leader`, options)
+    return this.read('GET /v1/status/leader', { options })
   }
 
   /** The addresses of the servers. */
   peers(options?: ReadOptions): Read<readonly string[]> {
-    return this.read(path`/v1/status/peers`, options)
+    return this.read('GET /v1/status/peers', { options })
   }
 }
 
 /** The servers of the cluster. */
 export class Operator extends Endpoints {
   raftConfiguration(options?: ReadOptions): Read<RaftConfiguration> {
-    return this.read(path`/v1/operator/raft/configuration`, options)
+    return this.read('GET /v1/operator/raft/configuration', { options })
   }
 
   /** Removes a server that will not come back. */
@@ -37,88 +37,88 @@ export class Operator extends Endpoints {
     peer: { readonly id: string } | { readonly address: string },
     options?: RequestOptions,
   ): Promise<void> {
-    return this.write('DELETE', path`/v1/operator/raft/peer`, { options, query: { ...peer } })
+    return this.write('DELETE /v1/operator/raft/peer', { query: { ...peer }, options })
   }
 
   transferLeader({ id, ...options }: RequestOptions & { readonly id?: string } = {}): Promise<{
     readonly Success: boolean
   }> {
-    return this.write('POST', path`/v1/operator/raft/transfer-leader`, { options, query: { id } })
+    return this.write('POST /v1/operator/raft/transfer-leader', { query: { id }, options })
   }
 
   /** The clusters whose client agents may move here. Only in Proconsul. */
   adoptions(options?: ReadOptions): Read<readonly Adoption[]> {
-    return this.read(path`/v1/operator/adoptions`, options)
+    return this.read('GET /v1/operator/adoptions', { options })
   }
 
   /** For 24 hours, that cluster's client agents move here once they have lost their servers. Only in Proconsul. */
   adopt(cluster: string, options?: RequestOptions): Promise<boolean> {
-    return this.write('PUT', path`/v1/operator/adoption/${cluster}`, { options })
+    return this.write('PUT /v1/operator/adoption/{cluster}', { path: { cluster }, options })
   }
 
   /** Resolves with false if there was none. Only in Proconsul. */
   endAdoption(cluster: string, options?: RequestOptions): Promise<boolean> {
-    return this.write('DELETE', path`/v1/operator/adoption/${cluster}`, { options })
+    return this.write('DELETE /v1/operator/adoption/{cluster}', { path: { cluster }, options })
   }
 
   /** The watches of the type `health_changes` that the leader runs. Only in Proconsul. */
   notifications(options?: ReadOptions): Read<readonly NotificationStatus[]> {
-    return this.read(path`/v1/operator/notifications`, options)
+    return this.read('GET /v1/operator/notifications', { options })
   }
 
   /** Sends a test message to the receiver of one watch, or of all watches. Only in Proconsul. */
   testNotifications({ name, ...options }: RequestOptions & { readonly name?: string } = {}): Promise<
     readonly NotificationTrial[]
   > {
-    return this.write('POST', path`/v1/operator/notifications/test`, { options, query: { name } })
+    return this.write('POST /v1/operator/notifications/test', { query: { name }, options })
   }
 
   autopilotConfiguration(options?: ReadOptions): Read<AutopilotConfiguration> {
-    return this.read(path`/v1/operator/autopilot/configuration`, options)
+    return this.read('GET /v1/operator/autopilot/configuration', { options })
   }
 
   setAutopilotConfiguration(
     configuration: AutopilotConfiguration,
     { cas, ...options }: RequestOptions & { readonly cas?: number } = {},
   ): Promise<boolean | void> {
-    return this.write('PUT', path`/v1/operator/autopilot/configuration`, {
-      options,
+    return this.write('PUT /v1/operator/autopilot/configuration', {
       query: { cas },
       body: configuration,
+      options,
     })
   }
 
   autopilotHealth(options?: ReadOptions): Read<AutopilotHealth> {
     // Status 429 means that a server is unhealthy.
-    return this.read(path`/v1/operator/autopilot/health`, options, { accept: [429] })
+    return this.read('GET /v1/operator/autopilot/health', { accept: [429], options })
   }
 
   autopilotState(options?: ReadOptions): Read<AutopilotState> {
-    return this.read(path`/v1/operator/autopilot/state`, options)
+    return this.read('GET /v1/operator/autopilot/state', { options })
   }
 
   /** How many nodes, services and instances there are. */
   usage(
     options?: ReadOptions,
   ): Read<{ readonly Usage: Readonly<Record<string, Readonly<Record<string, unknown>>>> }> {
-    return this.read(path`/v1/operator/usage`, options)
+    return this.read('GET /v1/operator/usage', { options })
   }
 
   keyring(options?: ReadOptions): Read<readonly KeyringState[]> {
-    return this.read(path`/v1/operator/keyring`, options)
+    return this.read('GET /v1/operator/keyring', { options })
   }
 
-  installKey(key: string, options?: RequestOptions): Promise<void> {
-    return this.write('POST', path`/v1/operator/keyring`, { options, body: { Key: key } })
+  async installKey(key: string, options?: RequestOptions): Promise<void> {
+    await this.write('POST /v1/operator/keyring', { body: { Key: key }, options })
   }
 
   /** Makes this key the primary encryption key. */
-  useKey(key: string, options?: RequestOptions): Promise<void> {
-    return this.write('PUT', path`/v1/operator/keyring`, { options, body: { Key: key } })
+  async useKey(key: string, options?: RequestOptions): Promise<void> {
+    await this.write('PUT /v1/operator/keyring', { body: { Key: key }, options })
   }
 
-  removeKey(key: string, options?: RequestOptions): Promise<void> {
-    return this.write('DELETE', path`/v1/operator/keyring`, { options, body: { Key: key } })
+  async removeKey(key: string, options?: RequestOptions): Promise<void> {
+    await this.write('DELETE /v1/operator/keyring', { body: { Key: key }, options })
   }
 }
 
@@ -128,8 +128,7 @@ export class Snapshots extends Endpoints {
   save(options: ReadOptions = {}): Promise<Readable> {
     const { token, signal } = options
     return this.http.open({
-      method: 'GET',
-      path: path`/v1/snapshot`,
+      ...locate('GET /v1/snapshot'),
       query: parametersOf(options),
       token,
       signal,
@@ -142,12 +141,8 @@ export class Snapshots extends Endpoints {
     options: RequestOptions & { readonly force?: boolean } = {},
   ): Promise<void> {
     const { token, signal } = options
-    const request = {
-      method: 'PUT',
-      path: path`/v1/snapshot`,
-      query: { force: options.force, ...parametersOf(options) },
-      body: snapshot,
-    } as const
+    const { query, ...place } = locate('PUT /v1/snapshot', { query: { force: options.force } })
+    const request = { ...place, query: { ...query, ...parametersOf(options) }, body: snapshot }
     const reply = await this.http.open({ ...request, token, signal })
     reply.resume()
   }

@@ -1,11 +1,23 @@
+import type { IncomingHttpHeaders } from 'node:http'
 import type { Http, HttpRequest } from '../transport/http.ts'
-import { parametersOf, type RequestOptions } from './options.ts'
+import {
+  locateAny,
+  type Parts,
+  type Place,
+  type ReadRoute,
+  type ResponseOf,
+  type Route,
+} from '../transport/request.ts'
+import { parametersOf, type ReadOptions, type RequestOptions } from './options.ts'
 import { parseJson, Read, type ReadRequest } from './read.ts'
 
-interface WriteRequest extends Pick<HttpRequest, 'query' | 'isRepeatable' | 'headers'> {
+interface Reading<Json, Data, Absent> extends Pick<ReadRequest<Absent>, 'accept' | 'absent'> {
+  readonly options: ReadOptions | undefined
+  readonly decode?: (json: Json, headers: IncomingHttpHeaders) => Data
+}
+
+interface Writing extends Pick<HttpRequest, 'isRepeatable'> {
   readonly options: RequestOptions | undefined
-  /** Sent as JSON, unless it is text or bytes. */
-  readonly body?: unknown
 }
 
 /** A group of endpoints. Records have the fields of Consul's HTTP API. */
@@ -20,16 +32,28 @@ export class Endpoints {
   }
 
   /** @internal */
-  read<T>(path: string, options?: ReadRequest<T>['options'], more?: Omit<ReadRequest<T>, 'path'>): Read<T> {
-    return new Read<T>(this.http, { path, options, ...more })
+  read<R extends ReadRoute, Data = ResponseOf<R>, Absent = never>(
+    route: R,
+    parts: Place<R> & Reading<ResponseOf<R>, Data, Absent>,
+  ): Read<NoInfer<Data | Absent>> {
+    const { options, decode, accept, absent } = parts
+    const { path, query } = locateAny(route, parts)
+    return new Read<Data | Absent>(this.http, {
+      path,
+      options: { ...options, query: { ...query, ...options?.query } },
+      decode: decode && ((body, headers) => decode(parseJson(body), headers)),
+      accept,
+      absent,
+    })
   }
 
-  /** @internal */
-  async write<T = void>(
-    method: 'PUT' | 'POST' | 'DELETE',
-    path: string,
-    { options = {}, query, body, ...more }: WriteRequest,
-  ): Promise<T> {
+  /** @internal The body is sent as JSON, unless it is text or bytes. */
+  async write<R extends Exclude<Route, ReadRoute>>(
+    route: R,
+    parts: Parts<R> & Writing,
+  ): Promise<ResponseOf<R>> {
+    const { options = {}, body, isRepeatable } = parts
+    const { method, path, query } = locateAny(route, parts)
     const { token, signal, timeoutMs, unref } = options
     const reply = await this.http.request({
       method,
@@ -40,12 +64,12 @@ export class Endpoints {
       signal,
       timeoutMs,
       unref,
-      ...more,
+      isRepeatable,
     })
     const warnings = reply.headers['x-proconsul-warnings']
     if (options.onWarning && typeof warnings === 'string')
       for (const warning of JSON.parse(warnings) as readonly string[]) options.onWarning(warning)
-    return (isJson(reply.body) ? parseJson(reply.body) : undefined) as T
+    return (isJson(reply.body) ? parseJson(reply.body) : undefined) as ResponseOf<R>
   }
 }
 

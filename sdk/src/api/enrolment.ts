@@ -5,8 +5,7 @@ import type {
   InvitationDefinition,
   NewInvitation,
   RemovedHost,
-} from '../records/enrolment.ts'
-import { path } from '../transport/query.ts'
+} from '../records/access.ts'
 import { Endpoints } from './endpoints.ts'
 import type { ReadOptions, RequestOptions } from './options.ts'
 import type { Read } from './read.ts'
@@ -15,26 +14,24 @@ import type { Read } from './read.ts'
 export class Enrolment extends Endpoints {
   /** By default, it admits one host within an hour. */
   createInvitation(definition: InvitationDefinition = {}, options?: RequestOptions): Promise<NewInvitation> {
-    return this.write('PUT', path`/v1/invitation`, { options, body: definition })
+    return this.write('PUT /v1/invitation', { body: definition, options })
   }
 
   invitations(options?: ReadOptions): Read<readonly Invitation[]> {
-    return this.read(path`/v1/invitations`, options)
+    return this.read('GET /v1/invitations', { options })
   }
 
   /** The hosts that it has admitted stay enrolled. */
   revokeInvitation(id: string, options?: RequestOptions): Promise<boolean> {
-    return this.write('DELETE', path`/v1/invitation/${id}`, { options })
+    return this.write('DELETE /v1/invitation/{id}', { path: { id }, options })
   }
 
   hosts(options?: ReadOptions): Read<readonly EnrolledHost[]> {
-    return this.read(path`/v1/hosts`, options)
+    return this.read('GET /v1/hosts', { options })
   }
 
   host(name: string, options?: ReadOptions): Read<EnrolledHost | undefined> {
-    return this.read<EnrolledHost | undefined>(path`/v1/host/${name}`, options, {
-      absent: { data: undefined },
-    })
+    return this.read('GET /v1/host/{name}', { path: { name }, absent: { data: undefined }, options })
   }
 
   /** `stolen` also revokes its invitation and replaces the gossip key, even if it was removed before. */
@@ -42,11 +39,11 @@ export class Enrolment extends Endpoints {
     name: string,
     { stolen, ...options }: RequestOptions & { readonly stolen?: boolean } = {},
   ): Promise<RemovedHost> {
-    return this.write('DELETE', path`/v1/host/${name}`, { options, query: { stolen } })
+    return this.write('DELETE /v1/host/{name}', { path: { name }, query: { stolen }, options })
   }
 
   /** The key's fingerprint, and how far its replacement has come. */
   clusterKey(options?: ReadOptions): Read<ClusterKeyState> {
-    return this.read(path`/v1/operator/cluster-key`, options)
+    return this.read('GET /v1/operator/cluster-key', { options })
   }
 }

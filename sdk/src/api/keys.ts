@@ -10,7 +10,7 @@ import {
   type TransactionResult,
   type UserEvent,
 } from '../records/keys.ts'
-import { keyPath, path } from '../transport/query.ts'
+import { locate, type ResponseOf } from '../transport/request.ts'
 import { Endpoints } from './endpoints.ts'
 import { parametersOf, type ReadOptions, type RequestOptions } from './options.ts'
 import { parseJson, type Read } from './read.ts'
@@ -31,29 +31,31 @@ export interface WriteKeyOptions extends RequestOptions {
 /** Consul would ignore `expire` and keep the key forever, but rejects this as the first `flags` parameter. */
 const expiryGuard = 'expire-needs-proconsul-0.4.0'
 
-const decodeKeys = (body: Buffer): readonly KeyValue[] =>
-  (parseJson<readonly KeyRecord[] | null>(body) ?? []).map((record) => new KeyValue(record))
+const decodeKeys = (records: readonly KeyRecord[] | null): readonly KeyValue[] =>
+  (records ?? []).map((record) => new KeyValue(record))
 
 /** The key/value store. */
 export class Keys extends Endpoints {
   /** Undefined if there is no such key. */
   get(key: string, options?: ReadOptions): Read<KeyValue | undefined> {
     requireKey(key)
-    return this.read(keyPath(key), options, {
-      decode: (body) => decodeKeys(body)[0],
+    return this.read('GET /v1/kv/{key}', {
+      path: { key },
+      decode: (records) => decodeKeys(records)[0],
       absent: { data: undefined },
+      options,
     })
   }
 
   /** The latest versions of a key, newest first, even if it was deleted. Needs `key:write`. Only in Proconsul. */
   history(key: string, options: ReadOptions = {}): Read<readonly KeyVersion[]> {
     requireKey(key)
-    const query = { history: true, ...options.query }
-    const decode = (body: Buffer): readonly KeyVersion[] =>
-      parseJson<readonly ConstructorParameters<typeof KeyVersion>[0][]>(body).map(
-        (row) => new KeyVersion(row),
-      )
-    return this.read(keyPath(key), { ...options, query }, { decode, absent: { data: [] } })
+    return this.read('GET /v1/kv/{key}?history', {
+      path: { key },
+      decode: (rows) => rows.map((row) => new KeyVersion(row)),
+      absent: { data: [] },
+      options,
+    })
   }
 
   /** The latest changes below `prefix`, newest first; with `change`, only that one, with its values. Only in Proconsul. */
@@ -61,14 +63,19 @@ export class Keys extends Endpoints {
     prefix = '',
     { limit, change, ...options }: ReadOptions & { readonly limit?: number; readonly change?: number } = {},
   ): Read<readonly KeyChangeSet[]> {
-    const query = { limit, change, ...options.query }
-    return this.read(keyPath(prefix).replace('/v1/kv/', '/v1/kv-changes/'), { ...options, query })
+    const query = { limit, change }
+    return this.read('GET /v1/kv-changes/{key}', { path: { key: prefix }, query, options })
   }
 
   /** All keys that begin with `prefix`, with their values. */
   list(prefix = '', options: ReadOptions = {}): Read<readonly KeyValue[]> {
-    const query = { recurse: true, ...options.query }
-    return this.read(keyPath(prefix), { ...options, query }, { decode: decodeKeys, absent: { data: [] } })
+    return this.read('GET /v1/kv/{key}', {
+      path: { key: prefix },
+      query: { recurse: true },
+      decode: decodeKeys,
+      absent: { data: [] },
+      options,
+    })
   }
 
   /** The names of all keys that begin with `prefix`; with the separator `/`, only one level of folders. */
@@ -76,8 +83,12 @@ export class Keys extends Endpoints {
     prefix = '',
     { separator, ...options }: ReadOptions & { readonly separator?: string } = {},
   ): Read<readonly string[]> {
-    const query = { keys: true, separator, ...options.query }
-    return this.read(keyPath(prefix), { ...options, query }, { absent: { data: [] } })
+    return this.read('GET /v1/kv/{key}?keys', {
+      path: { key: prefix },
+      query: { separator },
+      absent: { data: [] },
+      options,
+    })
   }
 
   /** False if a condition in the options was not met. */
@@ -90,11 +101,12 @@ export class Keys extends Endpoints {
     const guarded = expire === undefined ? flags : [expiryGuard, String(flags ?? 0)]
     const query = { cas, flags: guarded, acquire, release, expire }
     // A session can take the same lock again.
-    return this.write('PUT', keyPath(key), {
-      options,
+    return this.write('PUT /v1/kv/{key}', {
+      path: { key },
       query,
       body: value,
       isRepeatable: acquire !== undefined,
+      options,
     })
   }
 
@@ -104,7 +116,7 @@ export class Keys extends Endpoints {
     { cas, ...options }: RequestOptions & { readonly cas?: number } = {},
   ): Promise<boolean> {
     requireKey(key)
-    return this.write('DELETE', keyPath(key), { options, query: { cas } })
+    return this.write('DELETE /v1/kv/{key}', { path: { key }, query: { cas }, options })
   }
 
   /** Deletes all keys that begin with `prefix`. With `cas`, the index of a listing, only if none was written since. */
@@ -113,7 +125,11 @@ export class Keys extends Endpoints {
     { cas, ...options }: RequestOptions & { readonly cas?: number } = {},
   ): Promise<boolean> {
     requireKey(prefix)
-    return this.write('DELETE', keyPath(prefix), { options, query: { recurse: true, cas } })
+    return this.write('DELETE /v1/kv/{key}', {
+      path: { key: prefix },
+      query: { recurse: true, cas },
+      options,
+    })
   }
 
   /** Deletes a key, or with `recurse` a prefix, and erases its versions even if it is gone. Only in Proconsul. */
@@ -122,8 +138,7 @@ export class Keys extends Endpoints {
     { recurse, ...options }: RequestOptions & { readonly recurse?: boolean } = {},
   ): Promise<boolean> {
     requireKey(key)
-    const place = keyPath(key).replace('/v1/kv/', '/v1/kv-purge/')
-    return this.write('DELETE', place, { options, query: { recurse: recurse || undefined } })
+    return this.write('DELETE /v1/kv-purge/{key}', { path: { key }, query: { recurse }, options })
   }
 }
 
@@ -156,17 +171,13 @@ export class Transactions extends Endpoints {
     })
     const { token, signal, timeoutMs } = options
     const request = {
-      method: 'PUT',
-      path: '/v1/txn',
+      ...locate('PUT /v1/txn'),
       query: parametersOf(options),
       body: JSON.stringify(body),
-    } as const
-    const reply = await this.http.request({ ...request, token, signal, timeoutMs, accept: [409] })
-    type Outcome = {
-      readonly Results: readonly { readonly KV?: KeyRecord }[] | null
-      readonly Errors: readonly OperationError[] | null
     }
-    const { Results, Errors } = parseJson<Outcome>(reply.body)
+    const reply = await this.http.request({ ...request, token, signal, timeoutMs, accept: [409] })
+
+    const { Results, Errors } = parseJson<ResponseOf<'PUT /v1/txn'>>(reply.body)
     if (reply.status !== 200) throw new TransactionError(Errors ?? [])
     return (Results ?? []).map(
       (result) => ({ ...result, ...(result.KV && { KV: new KeyValue(result.KV) }) }) as TransactionResult,
@@ -177,31 +188,31 @@ export class Transactions extends Endpoints {
 /** Sessions hold locks. See `client.lock` for the simple way. */
 export class Sessions extends Endpoints {
   create(session: SessionDefinition = {}, options?: RequestOptions): Promise<{ readonly ID: string }> {
-    return this.write('PUT', path`/v1/session/create`, { options, body: session })
+    return this.write('PUT /v1/session/create', { body: session, options })
   }
 
   /** Destroys the session and releases its locks. */
   destroy(id: string, options?: RequestOptions): Promise<boolean> {
-    return this.write('PUT', path`/v1/session/destroy/${id}`, { options })
+    return this.write('PUT /v1/session/destroy/{id}', { path: { id }, options })
   }
 
   /** Rejects with status 404 if the session has ended. */
   renew(id: string, options?: RequestOptions): Promise<readonly Session[]> {
-    return this.write('PUT', path`/v1/session/renew/${id}`, { options, isRepeatable: true })
+    return this.write('PUT /v1/session/renew/{id}', { path: { id }, isRepeatable: true, options })
   }
 
   /** Undefined if there is no such session. */
   get(id: string, options?: ReadOptions): Read<Session | undefined> {
-    const decode = (body: Buffer): Session | undefined => parseJson<readonly Session[] | null>(body)?.[0]
-    return this.read(path`/v1/session/info/${id}`, options, { decode })
+    const decode = (rows: readonly Session[] | null): Session | undefined => rows?.[0]
+    return this.read('GET /v1/session/info/{id}', { path: { id }, decode, options })
   }
 
   list(options?: ReadOptions): Read<readonly Session[]> {
-    return this.read(path`/v1/session/list`, options)
+    return this.read('GET /v1/session/list', { options })
   }
 
   ofNode(node: string, options?: ReadOptions): Read<readonly Session[]> {
-    return this.read(path`/v1/session/node/${node}`, options)
+    return this.read('GET /v1/session/node/{node}', { path: { node }, options })
   }
 }
 
@@ -219,15 +230,16 @@ export class Events extends Endpoints {
     payload: string | Uint8Array = '',
     { node, service, tag, ...options }: EventOptions = {},
   ): Promise<UserEvent> {
-    return this.write('PUT', path`/v1/event/fire/${name}`, {
-      options,
+    return this.write('PUT /v1/event/fire/{name}', {
+      path: { name },
       query: { node, service, tag },
       body: payload,
+      options,
     })
   }
 
   /** The last events that the agent received. */
   list({ name, ...options }: ReadOptions & { readonly name?: string } = {}): Read<readonly UserEvent[]> {
-    return this.read(path`/v1/event/list`, { ...options, query: { name, ...options.query } })
+    return this.read('GET /v1/event/list', { query: { name }, options })
   }
 }

@@ -1,5 +1,15 @@
 /** The service mesh, its config entries, and peerings. */
-import type { CertificateRoots } from '../records/cluster.ts'
+import type { BodyOf } from '../transport/request.ts'
+import type { IntentionInput } from '../gen/api.ts'
+import type {
+  CertificateRoots,
+  EstablishPeeringRequest,
+  ExportedService,
+  ImportedService,
+  Peering,
+  PeeringLists,
+  PeeringTokenRequest,
+} from '../records/cluster.ts'
 import type {
   CaConfiguration,
   ChainOverrides,
@@ -10,18 +20,9 @@ import type {
   IntentionRule,
   StoredEntry,
 } from '../records/mesh.ts'
-import type {
-  EstablishPeeringRequest,
-  ExportedService,
-  ImportedService,
-  Peering,
-  PeeringLists,
-  PeeringTokenRequest,
-} from '../records/peering.ts'
-import { path } from '../transport/query.ts'
 import { Endpoints } from './endpoints.ts'
 import type { ReadOptions, RequestOptions } from './options.ts'
-import { parseJson, type Read } from './read.ts'
+import { type Read } from './read.ts'
 
 /** Each is a service or `*`. Prepend `default/default/` to a name that contains a slash. */
 type Pair = { readonly source: string; readonly destination: string }
@@ -32,30 +33,29 @@ type Cas = { readonly cas: number }
 /** `compileIn` is the datacenter in which callers look first. */
 type ChainOptions = { readonly compileIn?: string | undefined }
 
-type ChainReply = { readonly Chain: DiscoveryChain }
-
 export class Connect extends Endpoints {
   certificateRoots(options?: ReadOptions): Read<CertificateRoots> {
-    return this.read(path`/v1/connect/ca/roots`, options)
+    return this.read('GET /v1/connect/ca/roots', { options })
   }
 
   caConfiguration(options?: ReadOptions): Read<CaConfiguration> {
-    return this.read(path`/v1/connect/ca/configuration`, options)
+    return this.read('GET /v1/connect/ca/configuration', { options })
   }
 
   setCaConfiguration(configuration: CaConfiguration, options?: RequestOptions): Promise<void> {
-    return this.write('PUT', path`/v1/connect/ca/configuration`, { options, body: configuration })
+    return this.write('PUT /v1/connect/ca/configuration', { body: configuration, options })
   }
 
   discoveryChain(
     service: string,
     { compileIn, ...options }: ReadOptions & ChainOptions = {},
   ): Read<DiscoveryChain> {
-    return this.read(
-      path`/v1/discovery-chain/${service}`,
-      { ...options, query: { 'compile-dc': compileIn, ...options.query } },
-      { decode: (body) => parseJson<ChainReply>(body).Chain },
-    )
+    return this.read('GET /v1/discovery-chain/{service}', {
+      path: { service },
+      query: { 'compile-dc': compileIn },
+      decode: ({ Chain }) => Chain,
+      options,
+    }) as Read<DiscoveryChain>
   }
 
   /** Changes nothing. */
@@ -64,55 +64,67 @@ export class Connect extends Endpoints {
     overrides: ChainOverrides,
     { compileIn, ...options }: RequestOptions & ChainOptions = {},
   ): Promise<DiscoveryChain> {
-    const request = { options, query: { 'compile-dc': compileIn }, body: overrides, isRepeatable: true }
-    return (await this.write<ChainReply>('POST', path`/v1/discovery-chain/${service}`, request)).Chain
+    const request = { query: { 'compile-dc': compileIn }, body: overrides, isRepeatable: true, options }
+    const { Chain } = await this.write('POST /v1/discovery-chain/{service}', {
+      path: { service },
+      ...request,
+    })
+    return Chain as DiscoveryChain
   }
 
   /** Whether `MeshGateway.Mode` takes effect in the datacenter. After an upgrade from 0.4.0, it may not. Not in Consul. */
   meshGatewayModes(options?: ReadOptions): Read<{ readonly Enabled: boolean }> {
-    return this.read(path`/v1/connect/mesh-gateway-modes`, options)
+    return this.read('GET /v1/connect/mesh-gateway-modes', { options })
   }
 
   /** Calls with the mode `local` or `remote` then fail without a healthy gateway. Not in Consul. */
   async enableMeshGatewayModes(options?: RequestOptions): Promise<void> {
-    await this.write('PUT', path`/v1/connect/mesh-gateway-modes`, { options })
+    await this.write('PUT /v1/connect/mesh-gateway-modes', { options })
   }
 
   /** Lets the entries and intentions of the primary datacenter replace those of one that was its own primary. Not in Consul. */
   async acceptPrimaryEntries(options?: RequestOptions): Promise<void> {
-    await this.write('PUT', path`/v1/config-accept-primary`, { options })
+    await this.write('PUT /v1/config-accept-primary', { options })
   }
 
   /** By precedence, the highest first. */
   intentions(options?: ReadOptions): Read<readonly Intention[]> {
-    return this.read(path`/v1/connect/intentions`, options)
+    return this.read('GET /v1/connect/intentions', { options }) as Read<readonly Intention[]>
   }
 
   /** The legacy API, which gives the intention an ID. Prefer `setIntention`. */
   createIntention(intention: Partial<Intention>, options?: RequestOptions): Promise<{ readonly ID: string }> {
-    return this.write('POST', path`/v1/connect/intentions`, { options, body: intention })
+    return this.write('POST /v1/connect/intentions', { body: intention as IntentionInput, options })
   }
 
   intentionById(id: string, options?: ReadOptions): Read<Intention | undefined> {
-    return this.read(path`/v1/connect/intentions/${id}`, options, { absent: { data: undefined } })
+    return this.read('GET /v1/connect/intentions/{id}', {
+      path: { id },
+      absent: { data: undefined },
+      options,
+    }) as Read<Intention | undefined>
   }
 
   async updateIntention(id: string, intention: Partial<Intention>, options?: RequestOptions): Promise<void> {
-    await this.write('PUT', path`/v1/connect/intentions/${id}`, { options, body: intention })
+    await this.write('PUT /v1/connect/intentions/{id}', {
+      path: { id },
+      body: intention as IntentionInput,
+      options,
+    })
   }
 
-  deleteIntentionById(id: string, options?: RequestOptions): Promise<void> {
-    return this.write('DELETE', path`/v1/connect/intentions/${id}`, { options })
+  async deleteIntentionById(id: string, options?: RequestOptions): Promise<void> {
+    await this.write('DELETE /v1/connect/intentions/{id}', { path: { id }, options })
   }
 
   /** Undefined if there is no intention with exactly this source and destination. */
   intention({ source, destination }: Pair, options: ReadOptions = {}): Read<Intention | undefined> {
-    const query = { source, destination, ...options.query }
-    return this.read(
-      path`/v1/connect/intentions/exact`,
-      { ...options, query },
-      { absent: { data: undefined } },
-    )
+    const query = { source, destination }
+    return this.read('GET /v1/connect/intentions/exact', {
+      query,
+      absent: { data: undefined },
+      options,
+    }) as Read<Intention | undefined>
   }
 
   /** Creates the intention, or replaces the one with the same source and destination. */
@@ -121,18 +133,15 @@ export class Connect extends Endpoints {
     intention: IntentionRule,
     options?: RequestOptions,
   ): Promise<boolean> {
-    return this.write('PUT', path`/v1/connect/intentions/exact`, {
-      options,
+    return this.write('PUT /v1/connect/intentions/exact', {
       query: { source, destination },
       body: intention,
+      options,
     })
   }
 
-  deleteIntention({ source, destination }: Pair, options?: RequestOptions): Promise<void> {
-    return this.write('DELETE', path`/v1/connect/intentions/exact`, {
-      options,
-      query: { source, destination },
-    })
+  async deleteIntention({ source, destination }: Pair, options?: RequestOptions): Promise<void> {
+    await this.write('DELETE /v1/connect/intentions/exact', { query: { source, destination }, options })
   }
 
   /** Returns the intentions that apply to a service, keyed by its name. */
@@ -141,17 +150,16 @@ export class Connect extends Endpoints {
     name: string,
     options: ReadOptions = {},
   ): Read<Readonly<Record<string, readonly Intention[]>>> {
-    return this.read(
-      path`/v1/connect/intentions/match`,
-      { ...options, query: { by, name, ...options.query } },
+    return this.read('GET /v1/connect/intentions/match', {
+      query: { by, name },
       // Agents return null for a name without intentions.
-      {
-        decode: (body) =>
-          Object.fromEntries(
-            Object.entries(parseJson<Matches>(body)).map(([key, found]) => [key, found ?? []]),
-          ),
+      ...{
+        // Agents return null for a name without intentions.
+        decode: (matches) =>
+          Object.fromEntries(Object.entries(matches).map(([key, found]) => [key, found ?? []])),
       },
-    )
+      options,
+    }) as Read<Readonly<Record<string, readonly Intention[]>>>
   }
 
   /** An intention with `Permissions` counts as deny. */
@@ -159,18 +167,17 @@ export class Connect extends Endpoints {
     { source, destination }: Pair,
     options: ReadOptions = {},
   ): Read<{ readonly Allowed: boolean }> {
-    return this.read(path`/v1/connect/intentions/check`, {
-      ...options,
-      query: { source, destination, ...options.query },
-    })
+    return this.read('GET /v1/connect/intentions/check', { query: { source, destination }, options })
   }
 }
 
-type Matches = Readonly<Record<string, readonly Intention[] | null>>
-
 export class ConfigEntries extends Endpoints {
   list<Kind extends string>(kind: Kind, options?: ReadOptions): Read<readonly StoredEntry<Kind>[]> {
-    return this.read(path`/v1/config/${kind}`, options)
+    return this.read('GET /v1/config/{kind}', {
+      path: { kind },
+      decode: (entries: unknown) => entries as readonly StoredEntry<Kind>[],
+      options,
+    })
   }
 
   /** Undefined if there is no such entry. */
@@ -179,7 +186,11 @@ export class ConfigEntries extends Endpoints {
     name: string,
     options?: ReadOptions,
   ): Read<StoredEntry<Kind> | undefined> {
-    return this.read(path`/v1/config/${kind}/${name}`, options, { absent: { data: undefined } })
+    return this.read('GET /v1/config/{kind}/{name}', {
+      path: { kind, name },
+      absent: { data: undefined },
+      options,
+    }) as Read<StoredEntry<Kind> | undefined>
   }
 
   /** False if `cas` does not match. */
@@ -187,7 +198,7 @@ export class ConfigEntries extends Endpoints {
     entry: ConfigEntry<Kind>,
     { cas, ...options }: RequestOptions & Partial<Cas> = {},
   ): Promise<boolean> {
-    return this.write('PUT', path`/v1/config`, { options, query: { cas }, body: entry })
+    return this.write('PUT /v1/config', { query: { cas }, body: entry as BodyOf<'PUT /v1/config'>, options })
   }
 
   /** False if `cas` does not match. */
@@ -198,24 +209,24 @@ export class ConfigEntries extends Endpoints {
     name: string,
     { cas, ...options }: RequestOptions & Partial<Cas> = {},
   ): Promise<unknown> {
-    return this.write('DELETE', path`/v1/config/${kind}/${name}`, { options, query: { cas } })
+    return this.write('DELETE /v1/config/{kind}/{name}', { path: { kind, name }, query: { cas }, options })
   }
 
   /** Applies all changes atomically, regardless of order. Returns false and changes nothing if a `CAS` does not match. Not in Consul. */
   apply(changes: readonly EntryChange[], options?: RequestOptions): Promise<boolean> {
-    return this.write('PUT', path`/v1/config-batch`, { options, body: changes })
+    return this.write('PUT /v1/config-batch', { body: changes as BodyOf<'PUT /v1/config-batch'>, options })
   }
 }
 
 /** Links that share chosen services with another cluster or namespace. */
 export class Peerings extends Endpoints {
   list(options?: ReadOptions): Read<readonly Peering[]> {
-    return this.read(path`/v1/peerings`, options)
+    return this.read('GET /v1/peerings', { options })
   }
 
   /** Undefined if there is no such peering. */
   get(name: string, options?: ReadOptions): Read<Peering | undefined> {
-    return this.read(path`/v1/peering/${name}`, options, { absent: { data: undefined } })
+    return this.read('GET /v1/peering/{name}', { path: { name }, absent: { data: undefined }, options })
   }
 
   /** Replaces the given lists. False if the peering has changed since `cas`, its `ModifyIndex`. Not in Consul. */
@@ -224,11 +235,11 @@ export class Peerings extends Endpoints {
     lists: PeeringLists,
     { cas, ...options }: RequestOptions & Partial<Cas> = {},
   ): Promise<boolean> {
-    return this.write('PUT', path`/v1/peering/${name}`, { options, query: { cas }, body: lists })
+    return this.write('PUT /v1/peering/{name}', { path: { name }, query: { cas }, body: lists, options })
   }
 
   delete(name: string, options?: RequestOptions): Promise<void> {
-    return this.write('DELETE', path`/v1/peering/${name}`, { options })
+    return this.write('DELETE /v1/peering/{name}', { path: { name }, options })
   }
 
   /** Cancels earlier tokens for that peer. */
@@ -236,20 +247,20 @@ export class Peerings extends Endpoints {
     peering: PeeringTokenRequest,
     options?: RequestOptions,
   ): Promise<{ readonly PeeringToken: string }> {
-    return this.write('POST', path`/v1/peering/token`, { options, body: peering })
+    return this.write('POST /v1/peering/token', { body: peering, options })
   }
 
-  establish(peering: EstablishPeeringRequest, options?: RequestOptions): Promise<void> {
-    return this.write('POST', path`/v1/peering/establish`, { options, body: peering })
+  async establish(peering: EstablishPeeringRequest, options?: RequestOptions): Promise<void> {
+    await this.write('POST /v1/peering/establish', { body: peering, options })
   }
 
   /** What the entry `exported-services` and the peerings' `Exports` select. */
   exportedServices(options?: ReadOptions): Read<readonly ExportedService[]> {
-    return this.read(path`/v1/exported-services`, options)
+    return this.read('GET /v1/exported-services', { options })
   }
 
   /** The services with imported instances, once for each peer. */
   importedServices(options?: ReadOptions): Read<readonly ImportedService[]> {
-    return this.read(path`/v1/imported-services`, options)
+    return this.read('GET /v1/imported-services', { options })
   }
 }

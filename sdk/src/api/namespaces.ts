@@ -1,5 +1,4 @@
-import type { Namespace, NamespaceDefinition } from '../records/namespaces.ts'
-import { path } from '../transport/query.ts'
+import type { Namespace, NamespaceDefinition } from '../records/cluster.ts'
 import { Endpoints } from './endpoints.ts'
 import type { ReadOptions, RequestOptions } from './options.ts'
 import type { Read } from './read.ts'
@@ -13,13 +12,11 @@ export interface NamespaceWriteOptions extends RequestOptions {
 export class Namespaces extends Endpoints {
   /** Those in which the token has a right. */
   list(options?: ReadOptions): Read<readonly Namespace[]> {
-    return this.read(path`/v1/namespaces`, options)
+    return this.read('GET /v1/namespaces', { options })
   }
 
   get(name: string, options?: ReadOptions): Read<Namespace | undefined> {
-    return this.read<Namespace | undefined>(path`/v1/namespace/${name}`, options, {
-      absent: { data: undefined },
-    })
+    return this.read('GET /v1/namespace/{name}', { path: { name }, absent: { data: undefined }, options })
   }
 
   /** Updates it if it exists, unless `cas` is 0. */
@@ -27,7 +24,7 @@ export class Namespaces extends Endpoints {
     definition: NamespaceDefinition,
     { cas, ...options }: NamespaceWriteOptions = {},
   ): Promise<Namespace> {
-    return this.write('PUT', path`/v1/namespace`, { options, query: { cas }, body: definition })
+    return this.write('PUT /v1/namespace', { query: { cas }, body: definition, options })
   }
 
   /** Clears the fields that are left out, except `MaxBytes` and `Production`. */
@@ -35,10 +32,11 @@ export class Namespaces extends Endpoints {
     definition: NamespaceDefinition,
     { cas, ...options }: NamespaceWriteOptions = {},
   ): Promise<Namespace> {
-    return this.write('PUT', path`/v1/namespace/${definition.Name}`, {
-      options,
+    return this.write('PUT /v1/namespace/{name}', {
+      path: { name: definition.Name },
       query: { cas },
       body: definition,
+      options,
     })
   }
 
@@ -47,6 +45,6 @@ export class Namespaces extends Endpoints {
     name: string,
     { force, ...options }: RequestOptions & { readonly force?: boolean } = {},
   ): Promise<void> {
-    return this.write('DELETE', path`/v1/namespace/${name}`, { options, query: { force } })
+    return this.write('DELETE /v1/namespace/{name}', { path: { name }, query: { force }, options })
   }
 }

@@ -1,4 +1,4 @@
-import type { QueryParameters } from '../transport/query.ts'
+import type { QueryParameters } from '../transport/request.ts'
 
 /** Options that every request accepts. */
 export interface RequestOptions {

@@ -3,6 +3,7 @@ import type { IncomingMessage } from 'node:http'
 import { ApiError, ConnectionError, isServerFault } from '../transport/errors.ts'
 import type { Http } from '../transport/http.ts'
 import { backoff, pause } from '../transport/pause.ts'
+import type { Located } from '../transport/request.ts'
 import { parametersOf, type RequestOptions } from './options.ts'
 import { isPassing } from './read.ts'
 
@@ -15,13 +16,14 @@ interface StreamOptions extends RequestOptions {
 
 export async function* linesIn(
   http: Http,
-  path: string,
+  { method, path, query }: Located,
   { headers, silenceMs, onOpen, ...options }: StreamOptions = {},
 ): AsyncGenerator<string, void, void> {
   const { signal, token } = options
   const silent = new AbortController()
   const signals = signal ? [signal, silent.signal] : [silent.signal]
-  const request = { method: 'GET', path, query: parametersOf(options), headers, token } as const
+  const parameters = parametersOf({ ...options, query: { ...query, ...options.query } })
+  const request = { method, path, query: parameters, headers, token }
   const reason = new Error(`no data for ${silenceMs} ms`)
   const watchdog = silenceMs && setTimeout(() => silent.abort(reason), silenceMs)
   const decoder = new TextDecoder()
@@ -58,7 +60,7 @@ function interrupted(cause: unknown): Error {
 /** Connects again when the agent restarts. Lines in between are lost, which is reported as a problem. */
 export async function* endlessLinesIn(
   http: Http,
-  path: string,
+  place: Located,
   options: RequestOptions = {},
 ): AsyncGenerator<string, never, void> {
   let wasOpen = false
@@ -69,8 +71,8 @@ export async function* endlessLinesIn(
   }
   for (;;) {
     try {
-      yield* linesIn(http, path, { ...options, onOpen })
-      http.problem(new Error(`the agent at ${http.target.address} ended ${path}; reconnecting`))
+      yield* linesIn(http, place, { ...options, onOpen })
+      http.problem(new Error(`the agent at ${http.target.address} ended ${place.path}; reconnecting`))
     } catch (error) {
       options.signal?.throwIfAborted()
       if (!wasOpen || !(isPassing(error) || isServerFault(error))) throw error

@@ -1,103 +1,46 @@
-/** Tokens, policies and roles, with the fields of the HTTP API. */
+/** Tokens, policies, roles and enrolment. */
+import type * as Api from '../gen/api.ts'
+import type { Amended, Item, Mainly, Optional } from './amend.ts'
 
-export interface Link {
-  readonly ID?: string
-  readonly Name?: string
+export type {
+  ClusterKeyState,
+  EnrolledHost,
+  Invitation,
+  InvitationInput as InvitationDefinition,
+  Link,
+  NewInvitation,
+  PolicyInput as PolicyDefinition,
+  RemovedHost,
+} from '../gen/api.ts'
+
+/** Agents accept both spellings, and respond with `name`. */
+export type TemplateVariables = Api.TemplateVariables & { readonly Name?: string }
+
+type Templates = {
+  readonly TemplatedPolicies?: readonly Amended<
+    Item<Api.Role['TemplatedPolicies']>,
+    { readonly TemplateVariables?: TemplateVariables }
+  >[]
 }
 
-export interface Identities {
-  readonly ServiceIdentities?: readonly {
-    readonly ServiceName: string
-    readonly Datacenters?: readonly string[]
-  }[]
-  readonly NodeIdentities?: readonly { readonly NodeName: string; readonly Datacenter: string }[]
-  readonly TemplatedPolicies?: readonly {
-    readonly TemplateName: string
-    readonly TemplateVariables?: { readonly Name: string }
-    readonly Datacenters?: readonly string[]
-  }[]
-}
+export type Identities = Pick<Api.Role, 'ServiceIdentities' | 'NodeIdentities'> & Templates
+export type TokenDefinition = Amended<Api.TokenInput, Templates>
+export type Token = Amended<Optional<Api.Token, 'Hash' | 'Local'>, TokenDefinitionOnly>
+type TokenDefinitionOnly = Templates & Pick<Api.TokenInput, 'ExpirationTTL'>
+export type Policy = Optional<Api.Policy, 'Description' | 'Rules' | 'Hash'>
+export type RoleDefinition = Amended<Api.RoleInput, Templates>
+export type Role = Amended<Optional<Api.Role, 'Description' | 'Hash'>, Templates>
 
-export interface TokenDefinition extends Identities {
-  readonly Description?: string
-  readonly AccessorID?: string
-  readonly SecretID?: string
-  readonly Policies?: readonly Link[]
-  readonly Roles?: readonly Link[]
-  readonly Local?: boolean
-  readonly ExpirationTime?: string
-  readonly ExpirationTTL?: string
-}
+type Locality = { readonly TokenLocality?: 'local' | 'global' }
+export type AuthMethodDefinition = Amended<Optional<Api.AuthMethodInput, 'Config'>, Locality>
+export type AuthMethod = Amended<Optional<Api.AuthMethod, 'Config'>, Locality>
 
-interface Stored {
-  readonly CreateIndex: number
-  readonly ModifyIndex: number
-}
-
-export interface Token extends TokenDefinition, Stored {
-  readonly AccessorID: string
-  readonly SecretID: string
-  readonly Description: string
-  readonly CreateTime: string
-  /** The user who logged in through an identity provider. */
-  readonly Person?: string
-}
-
-export interface PolicyDefinition {
-  readonly Name: string
-  readonly Description?: string
-  readonly Rules?: string
-  readonly Datacenters?: readonly string[]
-}
-
-export interface Policy extends PolicyDefinition, Stored {
-  readonly ID: string
-}
-
-export interface RoleDefinition extends Identities {
-  readonly Name: string
-  readonly Description?: string
-  readonly Policies?: readonly Link[]
-}
-
-export interface Role extends RoleDefinition, Stored {
-  readonly ID: string
-}
-
-export interface AuthMethodDefinition {
-  readonly Name: string
-  readonly Type: string
-  readonly DisplayName?: string
-  readonly Description?: string
-  readonly MaxTokenTTL?: string
-  readonly TokenLocality?: 'local' | 'global'
-  readonly Config?: Readonly<Record<string, unknown>>
-}
-
-export interface AuthMethod extends AuthMethodDefinition, Stored {}
-
-export interface BindingRuleDefinition {
-  readonly AuthMethod: string
+type Binding = {
   readonly BindType: 'service' | 'node' | 'role' | 'policy' | 'templated-policy'
-  readonly BindName: string
-  readonly Selector?: string
-  readonly Description?: string
-  readonly BindVars?: { readonly Name: string }
+  readonly BindVars?: TemplateVariables
 }
+export type BindingRuleDefinition = Amended<Api.BindingRuleInput, Binding>
+export type BindingRule = Amended<Optional<Api.BindingRule, 'Description' | 'Selector'>, Binding>
 
-export interface BindingRule extends BindingRuleDefinition, Stored {
-  readonly ID: string
-}
-
-export interface TemplatedPolicy {
-  readonly TemplateName: string
-  readonly Schema: string
-  readonly Template: string
-}
-
-export interface ReplicationState {
-  readonly Enabled: boolean
-  readonly Running: boolean
-  readonly SourceDatacenter: string
-  readonly [field: string]: unknown
-}
+export type TemplatedPolicy = Optional<Api.PolicyTemplate, 'Description'>
+export type ReplicationState = Mainly<Api.ReplicationStatus, 'Enabled' | 'Running' | 'SourceDatacenter'>

@@ -1,175 +1,71 @@
-/** Agents and servers, with the fields of the HTTP API. */
+/** Agents, servers, namespaces and peerings. */
+import type * as Api from '../gen/api.ts'
+import type { Amended, Item, Mainly, Open, Optional } from './amend.ts'
 
-export interface Member {
-  readonly Name: string
-  readonly Addr: string
-  readonly Port: number
-  readonly Tags: Readonly<Record<string, string>>
-  /** 1: alive, 2: leaving, 3: left, 4: failed */
-  readonly Status: number
-  readonly [field: string]: unknown
-}
+export type {
+  Adoption,
+  NamespaceUsage,
+  NotificationStatus,
+  PeeringLists,
+  PeeringStreamStatus,
+  RaftConfiguration,
+  Silence,
+} from '../gen/api.ts'
 
-export interface AgentSelf {
-  readonly Config: {
-    readonly Datacenter: string
-    readonly PrimaryDatacenter?: string
-    readonly NodeName: string
-    readonly NodeID: string
-    readonly Server: boolean
-    readonly Version: string
-    readonly Revision: string
-  }
-  readonly Member: Member
-  readonly Meta: Readonly<Record<string, string>> | null
-  readonly DebugConfig?: Readonly<Record<string, unknown>>
-  readonly Stats?: Readonly<Record<string, Readonly<Record<string, string>>>>
-  readonly [field: string]: unknown
-}
-
-export interface AgentVersion {
-  readonly HumanVersion: string
-  readonly [field: string]: unknown
-}
-
-export interface AgentMetrics {
-  readonly Timestamp: string
-  readonly Gauges: readonly Metric[]
-  readonly Counters: readonly Metric[]
-  readonly Samples: readonly Metric[]
-  readonly [field: string]: unknown
-}
-
-export interface Metric {
-  readonly Name: string
-  readonly Labels: Readonly<Record<string, string>> | null
-  readonly [field: string]: unknown
-}
-
-export interface RaftConfiguration {
-  readonly Index: number
-  readonly Servers: readonly {
-    readonly ID: string
-    readonly Node: string
-    readonly Address: string
-    readonly Leader: boolean
-    readonly Voter: boolean
-    readonly ProtocolVersion: string
-  }[]
-}
-
-export interface AutopilotConfiguration {
-  readonly CleanupDeadServers?: boolean
-  readonly LastContactThreshold?: string
-  readonly MaxTrailingLogs?: number
-  readonly MinQuorum?: number
-  readonly ServerStabilizationTime?: string
-  readonly [field: string]: unknown
-}
-
-export interface AutopilotHealth {
-  readonly Healthy: boolean
-  readonly FailureTolerance: number
-  readonly Servers: readonly Readonly<Record<string, unknown>>[]
-}
-
-export interface AutopilotState extends Omit<AutopilotHealth, 'Servers'> {
-  readonly Leader: string
-  readonly Voters: readonly string[]
-  readonly Servers: Readonly<Record<string, Readonly<Record<string, unknown>>>>
-  readonly [field: string]: unknown
-}
-
-export interface KeyringState {
-  readonly WAN: boolean
-  readonly Datacenter: string
-  readonly Segment: string
-  /** How many agents have each key. */
-  readonly Keys: Readonly<Record<string, number>>
-  readonly PrimaryKeys?: Readonly<Record<string, number>>
-  readonly NumNodes: number
-  readonly Messages?: Readonly<Record<string, string>>
-}
-
-export interface CertificateRoots {
-  readonly ActiveRootID: string
-  readonly TrustDomain: string
-  readonly Roots:
-    | readonly {
-        readonly ID: string
-        readonly RootCert: string
-        readonly Active: boolean
-        readonly [field: string]: unknown
-      }[]
-    | null
-}
+type Fields = Readonly<Record<string, unknown>>
 
 /** A record of the service mesh, with any fields. */
-export interface MeshRecord {
-  readonly [field: string]: unknown
-}
+export type MeshRecord = Fields
 
-export interface Adoption {
-  readonly Cluster: string
-  readonly SetAt: string
-  readonly ExpiresAt: string
-  readonly CreateIndex: number
-  readonly ModifyIndex: number
-}
+export type Member = Mainly<Api.Member, 'Name' | 'Addr' | 'Port' | 'Tags' | 'Status'>
+export type AgentSelf = Open<
+  Partial<Omit<Api.AgentSelf, 'Config' | 'Member' | 'Meta'>> & {
+    readonly Config: Optional<Api.AgentSelf['Config'], 'PrimaryDatacenter' | 'BuildDate'>
+    readonly Member: Member
+    readonly Meta: Api.Node['Meta']
+  }
+>
+export type AgentVersion = Mainly<Api.Endpoints['GET /v1/agent/version']['response'], 'HumanVersion'>
+export type Metric = Open<Pick<Api.Meter, 'Name'> & { readonly Labels: Api.Meter['Labels'] | null }>
+export type AgentMetrics = Open<
+  Pick<Api.Metrics, 'Timestamp'> & Readonly<Record<'Gauges' | 'Counters' | 'Samples', readonly Metric[]>>
+>
 
-export interface NotificationStatus {
-  readonly Name: string
-  readonly Format: string
-  /** The origin of the URL, or the program. */
-  readonly Receiver: string
-  /** The number of announced failures that have not recovered yet. */
-  readonly Announced: number
-  /** Messages that the receiver has not accepted yet. */
-  readonly Queued: number
-  /** Null until this leader has delivered a message. */
-  readonly LastDelivery: string | null
-  readonly FailedAttempts: number
-  /** Why the last attempt failed; empty if it succeeded. */
-  readonly Error: string
-  /** Why the watch is holding back notifications; empty if it is not. */
-  readonly Blocked: string
-  readonly Filter: string
-  /** Why the watch may miss failures. */
-  readonly Warnings: readonly string[]
-  /** How many rejected messages this leader has skipped, and the last of them. */
-  readonly Skipped: number
-  readonly LastSkipped: string
-}
+export type AutopilotConfiguration = Open<Api.AutopilotConfiguration>
+export type AutopilotHealth = Amended<
+  Api.ClusterHealth,
+  { readonly Servers: readonly Mainly<Item<Api.ClusterHealth['Servers']>, never>[] }
+>
+export type AutopilotState = Open<
+  Amended<
+    Optional<Api.AutopilotState, 'OptimisticFailureTolerance'>,
+    { readonly Servers: Readonly<Record<string, Mainly<Api.AutopilotState['Servers'][string], never>>> }
+  >
+>
+export type KeyringState = Optional<Api.Keyring, 'PrimaryKeys'>
 
-export interface NotificationTrial extends Pick<NotificationStatus, 'Name' | 'Receiver'> {
-  readonly Accepted: boolean
-  /** The receiver's response, or the reason why it was unreachable. */
-  readonly Answer: string
-}
+type Root = Mainly<Item<Api.CertificateRoots['Roots']>, 'ID' | 'RootCert' | 'Active'>
+export type CertificateRoots = Amended<Api.CertificateRoots, { readonly Roots: readonly Root[] | null }>
 
-export type NewSilence = (
-  | { readonly Service: string }
-  | { readonly Node: string }
-  | { readonly Peer: string }
-) & {
-  readonly Reason: string
-  /** A duration such as `2h`, up to `720h`. */
-  readonly TTL: string
-}
+export type NotificationTrial = Item<Api.Endpoints['POST /v1/operator/notifications/test']['response']>
+export type NewSilence = Pick<Api.Endpoints['PUT /v1/health/silence']['body'], 'Reason' | 'TTL'> &
+  ({ readonly Service: string } | { readonly Node: string } | { readonly Peer: string })
 
-export interface Silence {
-  /** Only one of the three names is set. */
-  readonly Service: string
-  readonly Node: string
-  readonly Peer?: string
-  /** It was set for the node's whole host in `default`, and can be removed only there. */
-  readonly IsOfHost?: boolean
-  readonly Reason: string
-  readonly SetAt: string
-  readonly ExpiresAt: string
-  /** The token that set it. Its description needs `acl:read`. */
-  readonly AccessorID: string
-  readonly Description: string
-  readonly CreateIndex: number
-  readonly ModifyIndex: number
+/** Proconsul accepts only empty lists. */
+type Defaults = {
+  readonly ACLs?: { readonly [_ in 'PolicyDefaults' | 'RoleDefaults']?: readonly Api.Link[] }
 }
+export type NamespaceDefinition = Amended<Api.NamespaceInput, Defaults>
+export type Namespace = Amended<Optional<Api.Namespace, 'Description' | 'MaxBytes'>, Defaults>
+
+/** Consul has a further state, and lacks some fields. */
+export type Peering = Open<
+  Amended<
+    Optional<Api.Peering, 'StateSince' | keyof Api.PeeringLists>,
+    { readonly State: Api.Peering['State'] | 'DELETING' }
+  >
+>
+export type PeeringTokenRequest = Open<Api.PeeringTokenRequest>
+export type EstablishPeeringRequest = Open<Api.EstablishPeeringRequest>
+export type ExportedService = Open<Item<Api.Endpoints['GET /v1/exported-services']['response']>>
+export type ImportedService = Open<Item<Api.Endpoints['GET /v1/imported-services']['response']>>

@@ -1,20 +1,17 @@
-/** The service mesh, with the fields of the HTTP API. The types list the main fields, and allow any others. */
+/** The service mesh. Its records allow further fields, and those of config entries name only the main ones. */
+import type * as Api from '../gen/api.ts'
+import type { Amended, Item, Mainly, Needed, Open, Optional } from './amend.ts'
 import type { Metadata } from './catalog.ts'
 import type { MeshRecord } from './cluster.ts'
 
-interface Indexes {
-  readonly CreateIndex: number
-  readonly ModifyIndex: number
-}
+export type { Explanation } from '../gen/api.ts'
 
-export interface HttpMatch extends MeshRecord {
-  readonly PathExact?: string
-  readonly PathPrefix?: string
-  readonly PathRegex?: string
-  readonly Methods?: readonly string[]
-  /** Each has one of `Present`, `Exact`, `Prefix`, `Suffix` and `Regex`. */
-  readonly Header?: readonly (MeshRecord & { readonly Name: string })[]
-}
+type Indexes = Pick<Api.Intention, 'CreateIndex' | 'ModifyIndex'>
+
+type Match = NonNullable<Api.IntentionPermission['HTTP']>
+export type HttpMatch = Open<
+  Amended<Match, { readonly Header?: readonly Mainly<Item<Match['Header']>, 'Name'>[] }>
+>
 
 /** Either `Action`, or `Permissions` for HTTP requests, of which the first that matches decides. */
 export interface IntentionRule extends MeshRecord {
@@ -23,16 +20,8 @@ export interface IntentionRule extends MeshRecord {
   readonly Description?: string
 }
 
-export interface Intention extends IntentionRule, Indexes {
-  /** Only intentions created with `createIntention` have an ID. */
-  readonly ID?: string
-  /** A service, or `*`. */
-  readonly SourceName: string
-  readonly DestinationName: string
-  /** If several intentions match a call, the one with the highest precedence applies. */
-  readonly Precedence: number
-  readonly Meta?: Metadata
-}
+export type Intention = IntentionRule &
+  Mainly<Omit<Api.Intention, 'Permissions'>, 'SourceName' | 'DestinationName' | 'Precedence' | keyof Indexes>
 
 /** Without `Service`, the service of the entry. */
 export interface ServiceReference extends MeshRecord {
@@ -48,13 +37,7 @@ export interface ServiceRoute {
 type Named = MeshRecord & { readonly Name: string }
 
 /** A parent of a route, or a certificate of a listener. */
-export interface EntryReference {
-  /** By default `api-gateway` for a parent, and `inline-certificate` for a certificate. */
-  readonly Kind?: string
-  readonly Name: string
-  /** The name of one listener. */
-  readonly SectionName?: string
-}
+export type EntryReference = Needed<Api.EntryReference, 'Name'>
 
 /** Whether an API gateway or a route is in effect, and why not. Servers set it, and ignore it in writes. */
 export interface EntryStatus {
@@ -141,13 +124,10 @@ export type EntryChange = { readonly CAS?: number } & (
 )
 
 /** The path of a service's traffic from `StartNode` through routers, splitters and resolvers to `Targets`. */
-export interface DiscoveryChain extends MeshRecord {
-  readonly ServiceName: string
-  readonly Datacenter: string
-  readonly Protocol: string
-  /** True if no router, splitter or resolver affects the chain. */
-  readonly Default?: boolean
-  readonly StartNode: string
+export type DiscoveryChain = Mainly<
+  Omit<Api.DiscoveryChain, 'Nodes' | 'Targets'>,
+  'ServiceName' | 'Datacenter' | 'Protocol' | 'StartNode'
+> & {
   readonly Nodes: Readonly<Record<string, ChainNode>>
   readonly Targets: Readonly<Record<string, ChainTarget>>
 }
@@ -163,27 +143,15 @@ export interface ChainNode extends MeshRecord {
   }
 }
 
-export interface ChainTarget extends ServiceReference {
-  readonly ID: string
-  readonly Service: string
-  readonly Datacenter: string
-  readonly SNI: string
-}
+export type ChainTarget = Mainly<
+  Api.DiscoveryChain['Targets'][string],
+  'ID' | 'Service' | 'Datacenter' | 'SNI'
+>
 
 /** The settings of a discovery chain that a proxy's upstream overrides. */
-export interface ChainOverrides extends MeshRecord {
-  readonly OverrideProtocol?: string
-  /** Such as `5s`. */
-  readonly OverrideConnectTimeout?: string
-}
+export type ChainOverrides = Open<Api.Endpoints['POST /v1/discovery-chain/{service}']['body']>
 
-export interface CaConfiguration extends MeshRecord {
-  /** `consul`, the built-in CA, or `vault`. */
-  readonly Provider: string
-  /** Such as `LeafCertTTL`, or a `VaultCaConfig`. Changing the key, the key type or the root in Vault rotates the root. */
-  readonly Config: MeshRecord
-  readonly ForceWithoutCrossSigning?: boolean
-}
+export type CaConfiguration = Open<Api.CaConfiguration>
 
 /** The `Config` of the `vault` provider. Responses show secrets as `hidden`; sending that value leaves them unchanged. */
 export interface VaultCaConfig extends MeshRecord {
@@ -201,68 +169,21 @@ export interface VaultCaConfig extends MeshRecord {
   readonly CAFile?: string
 }
 
-export interface LeafCertificate extends MeshRecord, Indexes {
-  readonly SerialNumber: string
-  /** The leaf certificate, followed by its intermediate certificates. */
-  readonly CertPEM: string
-  readonly PrivateKeyPEM: string
-  readonly Service: string
-  readonly ServiceURI: string
-  readonly ValidAfter: string
-  readonly ValidBefore: string
-}
-
-export interface HeldCertificate extends MeshRecord {
-  readonly Service: string
-  readonly ValidBefore: string
-  /** Why its renewal fails, or empty. */
-  readonly Problem: string
-}
+export type LeafCertificate = Open<Needed<Api.LeafCertificate, 'PrivateKeyPEM'>>
+export type HeldCertificate = Mainly<
+  Item<Api.Endpoints['GET /v1/agent/connect/ca/leaves']['response']>,
+  'Service' | 'ValidBefore' | 'Problem'
+>
 
 /** A link between a gateway and a service. */
-export interface GatewayService extends MeshRecord {
-  readonly Gateway: { readonly Name: string }
-  readonly Service: { readonly Name: string }
-  readonly GatewayKind: string
-  /** Port, protocol and hosts are those of an ingress listener. */
-  readonly Port?: number
-  readonly Protocol?: string
-  readonly Hosts?: readonly string[]
-  readonly FromWildcard?: boolean
-}
+export type GatewayService = Mainly<Api.GatewayService, 'Gateway' | 'Service' | 'GatewayKind'>
 
-/** Whether one service can reach another. */
-export interface Explanation {
-  readonly Source: string
-  readonly Destination: string
-  readonly Verdict: 'yes' | 'partly' | 'no' | 'unknown'
-  readonly Findings: readonly {
-    /** Such as `intention`. Later releases may add topics. */
-    readonly Topic: string
-    readonly Status: 'ok' | 'warning' | 'partly' | 'failed' | 'unknown' | 'unchecked'
-    readonly Message: string
-    /** Empty if there is none. */
-    readonly Remedy: string
-  }[]
-}
+type Rejection = Mainly<NonNullable<Api.ProxyStatus['LastRejection']>, 'Message' | 'Current'>
 
 /** The connection of an Envoy or a gRPC application to its agent. */
-export interface XdsStream extends MeshRecord {
-  readonly ProxyID: string
-  readonly Service: string
-  readonly Configured: boolean
-  /** Why the agent could not build the newest configuration, or empty. */
-  readonly Problem: string
-  /** Why upstreams or linked services are left out or lack endpoints. */
-  readonly Missing?: readonly string[]
-  readonly LastRejection: (MeshRecord & { readonly Message: string; readonly Current: boolean }) | null
-  readonly State: 'following' | 'waiting' | 'outdated' | 'refused' | 'deregistered' | 'disconnected'
-  /** Why the proxy is out of sync, and since when; empty if it is in sync. */
-  readonly Reason: string
-  readonly Since: string
-  readonly Connected: boolean
-  /** The services whose calls the proxy denies, because it rejected an access or TLS rule. */
-  readonly Closed: readonly string[]
-  /** The services for which the proxy retains an older route or certificate. */
-  readonly HeldBack: readonly { readonly Service: string; readonly Reason: string }[]
-}
+export type XdsStream = Open<
+  Amended<
+    Optional<Api.ProxyStatus, 'Client' | 'Version' | 'Protocol' | 'ConnectedAt'>,
+    { readonly LastRejection: Rejection | null }
+  >
+>

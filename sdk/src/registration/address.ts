@@ -2,6 +2,8 @@
 import { createSocket } from 'node:dgram'
 import { isIP } from 'node:net'
 import { networkInterfaces } from 'node:os'
+import type { AgentSelf } from '../records/cluster.ts'
+import { locate } from '../transport/request.ts'
 import type { Client } from '../client.ts'
 import { parseJson } from '../api/read.ts'
 
@@ -39,13 +41,10 @@ export async function ownAddress(client: Client, listensOn = ''): Promise<string
 }
 
 async function locateAgent({ http }: Client): Promise<AgentPlace> {
-  const reply = await http.request({ method: 'GET', path: '/v1/agent/self', accept: [403] })
+  const reply = await http.request({ ...locate('GET /v1/agent/self'), accept: [403] })
   const { status, body, localAddress, remoteAddress } = reply
   return {
-    node:
-      status === 403
-        ? undefined
-        : parseJson<{ readonly Member: { readonly Addr: string } }>(body).Member.Addr,
+    node: status === 403 ? undefined : parseJson<AgentSelf>(body).Member.Addr,
     outward: remoteAddress === undefined || isOfThisHost(remoteAddress) ? undefined : localAddress,
   }
 }

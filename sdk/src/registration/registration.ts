@@ -1,11 +1,11 @@
 /** Keeps a service registered until it is closed. */
 import cluster from 'node:cluster'
 import type { Client } from '../client.ts'
-import type { Check, Metadata, NamedPort, ServiceRegistration } from '../records/catalog.ts'
+import type { Metadata, NamedPort, ServiceRegistration } from '../records/catalog.ts'
 import { ApiError } from '../transport/errors.ts'
 import { chosenNamespace } from '../transport/namespace.ts'
 import { backoff, pause } from '../transport/pause.ts'
-import { path } from '../transport/query.ts'
+import { locate, type ResponseOf } from '../transport/request.ts'
 import { ownAddress } from './address.ts'
 import { checkOf, intervalMs, type CheckOption } from './check.ts'
 import { closeServer, listeningAddress, sendClientsAway, watchUnused, type ServerLike } from './drain.ts'
@@ -192,9 +192,7 @@ export class Registration {
     const { agent, http } = this.#client
     const id = `_service_maintenance:${this.id}`
     const request = {
-      method: 'GET',
-      path: '/v1/agent/checks',
-      query: { filter: `CheckID == ${JSON.stringify(id)}` },
+      ...locate('GET /v1/agent/checks', { query: { filter: `CheckID == ${JSON.stringify(id)}` } }),
       // A second lasting connection per worker would halve the number of workers that the agent's limit admits.
       headers: { Connection: 'close' },
       unref: true,
@@ -204,7 +202,9 @@ export class Registration {
     while (!signal.aborted && performance.now() < endMs) {
       try {
         await pause(1_000, signal, true)
-        const checks = JSON.parse((await http.request(request)).body.toString()) as Record<string, Check>
+        const checks = JSON.parse(
+          (await http.request(request)).body.toString(),
+        ) as ResponseOf<'GET /v1/agent/checks'>
         if (checks[id]?.Notes === leaving)
           await agent.setServiceMaintenance(this.id, false, { signal: AbortSignal.timeout(requestTimeoutMs) })
       } catch {
@@ -237,9 +237,7 @@ export class Registration {
     for (let failures = 0; !signal.aborted;) {
       try {
         const reply = await this.#client.http.request({
-          method: 'GET',
-          path: path`/v1/agent/service/${this.id}`,
-          query: { hash, wait: '1m' },
+          ...locate('GET /v1/agent/service/{id}', { path: { id: this.id }, query: { hash, wait: '1m' } }),
           waitMs: 60_000,
           retryMs: 0,
           accept: [404],

@@ -14,7 +14,7 @@ import {
   type Refusal,
 } from './namespace.ts'
 import { backoff, pause } from './pause.ts'
-import { queryText, type QueryParameters } from './query.ts'
+import { queryText, type QueryParameters } from './request.ts'
 import { targetOf, tlsOf, tokenOf, type ClientSettings, type Target } from './settings.ts'
 
 /** Otherwise an intermediate CA in `ca` is only trusted together with its root. */

@@ -7,7 +7,7 @@ import type {
   RaftConfiguration,
   ServiceSummary,
   Timeline,
-} from '../../../ui/api.d.ts'
+} from '../../../sdk/src/gen/api.ts'
 import { clusterNodes } from '../../../ui/catalog/cluster-nodes.ts'
 import { groupConditions } from '../../../ui/catalog/condition-groups.ts'
 import { listedServices } from '../../../ui/catalog/listed.ts'

@@ -46,9 +46,9 @@ export function SideBySideTab({ folder }: FolderProps): ComponentChildren {
 }
 
 async function lackingFolder(key: string, names: readonly string[], signal: AbortSignal): Promise<string[]> {
-  const listing = request('GET /v1/kv/{key}', {
+  const listing = request('GET /v1/kv/{key}?keys', {
     path: { key },
-    query: { keys: true, separator: '/', stale: true },
+    query: { separator: '/', stale: true },
   })
   const lacks = async (namespace: string): Promise<string[]> => {
     const found = await readRows({ datacenter: otherDatacenter(), namespace }, listing, signal).catch(
