@@ -2,6 +2,7 @@
 import { once } from 'node:events'
 import { createServer, type AddressInfo } from 'node:net'
 import { setTimeout as pause } from 'node:timers/promises'
+import { urlOf } from '../sdk/src/transport/request.ts'
 import type { AgentOptions, AgentSettings, EmbeddedAgent } from './index.ts'
 import type { AgentConfig } from './config/config.ts'
 import { thisHost } from './config/host.ts'
@@ -62,10 +63,11 @@ async function untilReady(
 ): Promise<void> {
   const token = enabled ? initialManagement?.reveal() : undefined
   const api = new ApiClient({ address, ...(token && { token }) })
-  const leader = async () =>
-    JSON.parse((await api.request('GET', '/v1/status/leader')).body.toString()) as unknown
+  const get = (route: 'GET /v1/status/leader' | 'GET /v1/acl/token/self') => api.request('GET', urlOf(route))
+  const leader = async (): Promise<unknown> =>
+    JSON.parse((await get('GET /v1/status/leader')).body.toString())
   while ((await leader()) === '') await pause(20)
-  if (token) while ((await api.request('GET', '/v1/acl/token/self')).status !== 200) await pause(20)
+  if (token) while ((await get('GET /v1/acl/token/self')).status !== 200) await pause(20)
 }
 
 /** Free ports, so that tests and other agents can run at the same time. */

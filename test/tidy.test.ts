@@ -216,6 +216,28 @@ test('imports between the folders of the mesh follow their order', () => {
   expect(wrong.map(({ file, target }) => `${file} must not import ${target}`)).toEqual([])
 })
 
+test('src/ takes only types from the generated API, and three files from the SDK', () => {
+  const shared = ['gen/api.ts', 'locks/lease.ts', 'transport/namespace.ts', 'transport/request.ts']
+  const used = new Set(sources.flatMap(importsOf).filter((target) => target.startsWith('sdk/')))
+  expect(used).toEqual(new Set(shared.map((file) => `sdk/src/${file}`)))
+  const callers = [...sources, ...globSync(['sdk/src/**/*.ts', 'ui/**/*.{ts,tsx}'], { cwd: root })]
+  const loads = /^(?:import|export) (?!type )[^']* from '[^']*\/gen\/api\.ts'/m
+  expect(callers.filter((file) => loads.test(read(file)))).toEqual([])
+  expect(importsOf('sdk/src/transport/request.ts')).toEqual(['sdk/src/gen/api.ts'])
+})
+
+test('requests name a described route, and do not build its path', () => {
+  const handmade =
+    /(?:'(?:GET|PUT|POST|DELETE)',\s*|\b(?:path|target): )[`']\/v1\/(?!internal\/|client-certificate)/
+  /** The tables that translate Consul's RPC pass paths and JSON on without reading them. */
+  const isTable = (file: string): boolean => /^src\/consul-rpc\/|\/consul[-/]methods\.ts$/.test(file)
+  const files = [...sources, ...globSync('sdk/src/**/*.ts', { cwd: root })].filter((file) => !isTable(file))
+  expect(
+    files.filter((file) => handmade.test(read(file))),
+    "write api.call('GET /v1/…', { path, query }) in a command, apiCall(…) in an agent, or urlOf(…) for a target",
+  ).toEqual([])
+})
+
 test('the SDK is a package of its own, and needs gRPC only where it offers it', () => {
   const files = globSync('sdk/src/**/*.ts', { cwd: root })
   expect(files.length).toBeGreaterThan(30)

@@ -12,6 +12,17 @@ import {
   type NamespaceChoice,
   type Placement,
 } from '../../sdk/src/transport/namespace.ts'
+import {
+  locate,
+  locateAny,
+  queryText,
+  type AnyParts,
+  type Arguments,
+  type Located,
+  type QueryParameters,
+  type ResponseOf,
+  type Route,
+} from '../../sdk/src/transport/request.ts'
 import { ApiClient, type ApiClientRequest, type ApiResponse } from '../api/client/client.ts'
 import type { FlagTable, FlagValues } from '../config/flags.ts'
 import { exactText, parseExact } from '../formats/exact-json.ts'
@@ -66,17 +77,25 @@ export const idleFlags = {
   partition: { kind: 'text', help: '' },
 } as const satisfies FlagTable
 
-export type Query = Readonly<Record<string, string | number | boolean | readonly string[] | undefined>>
-
-export interface ApiCall {
-  readonly query?: Query
-  readonly body?: string | Uint8Array
+export interface CallOptions {
   readonly headers?: Readonly<Record<string, string>>
   /** A status that counts as success, in addition to 200. */
   readonly accept?: number
   /** Aborted when the result is no longer needed. */
   readonly signal?: AbortSignal
 }
+
+/** For a read that the command can do without. The namespace guard does not report its refusal. */
+export const observing = { headers: { [observerHeader]: '1' } } as const satisfies CallOptions
+
+export type ApiCall<Json = unknown> = Located<Json> & CallOptions & { readonly body?: unknown }
+
+export interface Answer<Json> extends ApiResponse {
+  /** Throws a `CliError` if the body is not JSON: then it does not come from an agent. Large integers are bigints. */
+  readonly json: () => Json
+}
+
+type JsonRoute = { [R in Route]: ResponseOf<R> extends undefined ? never : R }[Route]
 
 /** The caller must consume or destroy the body. */
 type OpenResponse = Omit<ApiResponse, 'body'> & { readonly body: Readable }
@@ -99,7 +118,7 @@ export class AgentApi {
   readonly #client: ApiClient
   readonly #errorPrefix: string
   readonly #remedy: string
-  readonly #scope: Query
+  readonly #scope: QueryParameters
   readonly #options: AgentApiOptions
   readonly #choice: NamespaceChoice
   #answeredFrom: string | undefined
@@ -172,46 +191,50 @@ export class AgentApi {
 
   /** Whether the agent responds at all, even with an error. */
   answers(signal: AbortSignal): Promise<boolean> {
-    return this.#client.request('GET', '/v1/agent/self', { signal }).then(
+    const { method, path } = locate('GET /v1/agent/self')
+    return this.#client.request(method, path, { signal }).then(
       () => true,
       () => false,
     )
   }
 
-  /** Returns the JSON body of a 200 response. */
-  async get<T>(path: string, query?: Query): Promise<T> {
-    const { body } = await this.send('GET', path, query && { query })
-    return this.read(body)
+  /** The JSON of the response, as in `call('GET /v1/catalog/node/{node}', { path: { node }, query: { stale: true } })`. */
+  call<R extends JsonRoute>(route: R, ...parts: Arguments<R, CallOptions>): Promise<ResponseOf<R>>
+  async call(route: Route, parts: AnyParts = {}): Promise<unknown> {
+    return (await this.sendTo({ ...parts, ...locateAny(route, parts) })).json()
   }
 
-  /** `get` for a read that the command can do without. The namespace guard does not report its refusal. */
-  async observe<T>(path: string, query: Query): Promise<T> {
-    const { body } = await this.send('GET', path, { query, headers: { [observerHeader]: '1' } })
-    return this.read(body)
+  /** Like `call`, with undefined for status 404. */
+  find<R extends JsonRoute>(route: R, ...parts: Arguments<R>): Promise<ResponseOf<R> | undefined>
+  async find(route: Route, parts: AnyParts = {}): Promise<unknown> {
+    const { status, json } = await this.sendTo({ ...parts, ...locateAny(route, parts), accept: 404 })
+    return status === 404 ? undefined : json()
   }
 
-  /** Sends JSON, and returns the JSON body of a 200 response. */
-  async put<T>(path: string, json: unknown): Promise<T> {
-    const { body } = await this.send('PUT', path, { body: exactText(json) })
-    return this.read(body)
+  /** Like `call`, with the whole response, whose body need not be JSON. */
+  send<R extends Route>(route: R, ...parts: Arguments<R, CallOptions>): Promise<Answer<ResponseOf<R>>>
+  send(route: Route, parts: AnyParts = {}): Promise<Answer<unknown>> {
+    return this.sendTo({ ...parts, ...locateAny(route, parts) })
   }
 
-  /** Parses a JSON response. Throws a `CliError` if it is not JSON: then it does not come from an agent. */
-  read<T>(body: Buffer): T {
+  /**
+   * For a request that `locate` has prepared, or whose route is not described. The body is sent as JSON, unless it is
+   * text or bytes. Throws a `CliError` for any status that is not 200 or `accept`.
+   */
+  async sendTo<Json>({ method, path, query, accept, body, ...rest }: ApiCall<Json>): Promise<Answer<Json>> {
+    const call = { ...rest, ...encodeBody(body) }
+    const response = await this.#ask((scope) => this.#request(method, path, { query: scope(query), ...call }))
+    if (response.status !== accept) this.#expectDone(response, response.body)
+    return { ...response, json: () => this.#parse(response.body) as Json }
+  }
+
+  #parse(body: Buffer): unknown {
     try {
-      return parseExact(body.toString()) as T
+      return parseExact(body.toString())
     } catch (error) {
       const reason = `the program at ${this.#client.address} is not an agent: ${(error as Error).message}`
       throw new CliError(`${this.#errorPrefix}: ${reason}`)
     }
-  }
-
-  /** Throws a `CliError` for any status that is not 200 or `accept`. */
-  async send(method: string, path: string, call: ApiCall = {}): Promise<ApiResponse> {
-    const { query, accept, ...rest } = call
-    const response = await this.#ask((scope) => this.#request(method, path, { query: scope(query), ...rest }))
-    if (response.status !== accept) this.#expectDone(response, response.body)
-    return response
   }
 
   /** For code that also runs inside an agent. Requests use the command's token. */
@@ -231,11 +254,7 @@ export class AgentApi {
   }
 
   /** For files: streams the request and response bodies. Throws as `send` does. */
-  async transfer(
-    method: string,
-    path: string,
-    { query, body }: { readonly query?: Query; readonly body?: Readable } = {},
-  ): Promise<OpenResponse> {
+  async transfer({ method, path, query }: Located, body?: Readable): Promise<OpenResponse> {
     const response = await this.#ask((scope) =>
       this.#open(method, path, { query: scope(query), ...(body && { body }) }),
     )
@@ -244,11 +263,13 @@ export class AgentApi {
   }
 
   /** Resolves with any status, and streams the response body. */
-  open(method: string, path: string, { query, ...rest }: Omit<ApiCall, 'accept'>): Promise<OpenResponse> {
-    return this.#ask((scope) => this.#open(method, path, { query: scope(query), ...rest }))
+  open({ method, path, query, body, ...rest }: Omit<ApiCall, 'accept'>): Promise<OpenResponse> {
+    return this.#ask((scope) =>
+      this.#open(method, path, { query: scope(query), ...rest, ...encodeBody(body) }),
+    )
   }
 
-  async #ask<T>(request: (scope: (query: Query | undefined) => string) => Promise<T>): Promise<T> {
+  async #ask<T>(request: (scope: (query: QueryParameters) => string) => Promise<T>): Promise<T> {
     try {
       return await request((query) => encodeQuery({ ...this.#scope, ...query }))
     } catch (error) {
@@ -336,13 +357,11 @@ function placed(call: ApiClientRequest, { ns }: Placement): ApiClientRequest {
   return { ...call, query: [encodeQuery({ ns }), call.query].filter(Boolean).join('&') }
 }
 
-function encodeQuery(query: Query): string {
-  const parts = Object.entries(query).flatMap(([name, value]) => {
-    if (value === undefined || value === false) return []
-    if (value === true) return [name]
-    return [value].flat().map((one) => `${name}=${encodeURIComponent(one as string | number)}`)
-  })
-  return parts.join('&')
+const encodeQuery = (query: QueryParameters): string => queryText(query).slice(1)
+
+function encodeBody(body: unknown): { readonly body?: string | Uint8Array } {
+  if (body === undefined) return {}
+  return { body: typeof body === 'string' || body instanceof Uint8Array ? body : exactText(body) }
 }
 
 /** `:8500` is on this host. If TLS is requested, it also applies to addresses that begin with `http://`. */

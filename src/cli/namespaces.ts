@@ -1,11 +1,10 @@
 /** What commands do about the namespace that they are in; see docs/namespaces.md. */
+import { locate } from '../../sdk/src/transport/request.ts'
 import { splitAddress } from '../../sdk/src/transport/namespace.ts'
-import { keyPath } from '../domain/key-path.ts'
 import { defaultNamespace, withNamespacePrefix } from '../domain/namespace.ts'
 import { exactText } from '../formats/exact-json.ts'
 import { printable } from '../formats/printable.ts'
-import { observerHeader } from '../ports/route.ts'
-import type { AgentApi, ApiCall } from './agent-api.ts'
+import { observing, type AgentApi, type CallOptions } from './agent-api.ts'
 import { CliError, TransientCliError } from './cli-error.ts'
 import type { CliEnvironment } from './environment.ts'
 
@@ -38,8 +37,8 @@ export function expectNamedNamespace({ namespace, namedNamespace, isPortFixed }:
 /** The same for a command that reads nothing. Asks for a key that it will change, which its token may read. */
 export async function expectNamedNamespaceFor(api: AgentApi, key: string): Promise<void> {
   if (api.namedNamespace !== undefined) return
-  const call = { query: key === '' ? { keys: true, separator: '/' } : {}, headers: { [observerHeader]: '1' } }
-  await api.send('GET', `/v1/kv/${keyPath(key)}`, call).catch((error: unknown) => {
+  const call = { path: { key }, query: key === '' ? { keys: true, separator: '/' } : {}, ...observing }
+  await api.send('GET /v1/kv/{key}', call).catch((error: unknown) => {
     // A refusal names the namespace too, but an overloaded agent or a proxy may not.
     if (error instanceof TransientCliError || !(error instanceof CliError)) throw error
   })
@@ -57,15 +56,15 @@ export function expectOwnNamespace(api: AgentApi, key: string, inFile: unknown):
   )
 }
 
-const probeCall = (): ApiCall => ({
+const probeCall = (): CallOptions => ({
   signal: AbortSignal.timeout(probeMsMax),
-  headers: { [observerHeader]: '1' },
+  ...observing,
 })
 
 /** Needs neither servers nor a permission. If the agent fails, the command's own requests report that. */
 async function reachesDefault(api: AgentApi): Promise<boolean> {
   try {
-    if (api.namedNamespace === undefined) await api.send('GET', '/v1/agent/checks', probeCall())
+    if (api.namedNamespace === undefined) await api.send('GET /v1/agent/checks', probeCall())
   } catch (error) {
     if (error instanceof CliError && error.errorCode === 'namespace.required') return false
   }
@@ -101,10 +100,13 @@ export async function inDefaultNamespace(api: AgentApi): Promise<AgentApi> {
  */
 export async function pinnedToDefault(api: AgentApi): Promise<AgentApi> {
   if (api.namedNamespace !== undefined) return api.withNamespace(defaultNamespace)
-  return api.send('GET', withNamespacePrefix(defaultNamespace, '/v1/agent/version'), probeCall()).then(
-    () => api.withNamespace(defaultNamespace),
-    () => inDefaultNamespace(api),
-  )
+  const version = locate('GET /v1/agent/version')
+  return api
+    .sendTo({ ...version, path: withNamespacePrefix(defaultNamespace, version.path), ...probeCall() })
+    .then(
+      () => api.withNamespace(defaultNamespace),
+      () => inDefaultNamespace(api),
+    )
 }
 
 /**

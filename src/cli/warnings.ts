@@ -1,8 +1,8 @@
+import type { Arguments, ResponseOf, Route } from '../../sdk/src/transport/request.ts'
 import type { ApiResponse } from '../api/client/client.ts'
 import { printable } from '../formats/printable.ts'
 import { warningsHeader, warningsIn } from '../domain/warnings-header.ts'
-import { exactText } from '../formats/exact-json.ts'
-import type { AgentApi } from './agent-api.ts'
+import type { AgentApi, CallOptions } from './agent-api.ts'
 import type { CliEnvironment } from './environment.ts'
 
 /** Shows the warnings of a successful write on standard error. */
@@ -12,12 +12,12 @@ export function printWarnings(cli: CliEnvironment, { headers }: ApiResponse): vo
 }
 
 /** Like `api.put`, but also prints the warnings. */
-export async function putAndWarn<T>(
+export async function callAndWarn<R extends Route>(
   { api, cli }: { readonly api: AgentApi; readonly cli: CliEnvironment },
-  path: string,
-  json: object,
-): Promise<T> {
-  const response = await api.send('PUT', path, { body: exactText(json) })
+  route: R,
+  ...parts: Arguments<R, CallOptions>
+): Promise<ResponseOf<R>> {
+  const response = await api.send(route, ...parts)
   printWarnings(cli, response)
-  return api.read<T>(response.body)
+  return response.json()
 }

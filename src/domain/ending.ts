@@ -1,4 +1,5 @@
 /** Why an instance leaves the catalog, as reported by whoever removes it. */
+import type { QueryOf } from '../../sdk/src/transport/request.ts'
 
 export const endingCauses = ['crashed', 'failing', 'stopped'] as const
 
@@ -17,9 +18,12 @@ export const isExitCode = (code: unknown): code is number =>
   Number.isInteger(code) && (code as number) >= 0 && (code as number) < 2 ** 32
 
 /** For `/v1/catalog/deregister`. */
-export function endingQuery({ cause, output, exitCode }: Ending): string {
-  const code = exitCode === undefined ? '' : `&exit-code=${exitCode}`
-  return `cause=${cause}&output=${encodeURIComponent(output.toWellFormed())}${code}`
+export function endingQuery({
+  cause,
+  output,
+  exitCode,
+}: Ending): Pick<QueryOf<'PUT /v1/catalog/deregister'>, 'cause' | 'output' | 'exit-code'> {
+  return { cause, output: output.toWellFormed(), 'exit-code': exitCode }
 }
 
 /** Returns a suffix such as ` with exit code 1`. Empty if there is no code, or the output already mentions it. */

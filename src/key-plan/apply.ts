@@ -1,16 +1,12 @@
 /** Writes a plan with check-and-set, and finds out what became of it. */
+import { locate, type Located } from '../../sdk/src/transport/request.ts'
 import { expiryGuard } from '../domain/key-expiry.ts'
-import { keyPath } from '../domain/key-path.ts'
 import { parseExact } from '../formats/exact-json.ts'
 import { fitsNoTransaction, impossibleIndex, operationsMax, operationsOf } from './batches.ts'
 import { isSame, storedKeyOf, type Content, type KeyJson, type StoredKey } from './content.ts'
 import type { Edit } from './plan.ts'
 
-export interface KeyRequest {
-  readonly method: 'GET' | 'PUT'
-  readonly path: string
-  /** A list repeats its parameter. */
-  readonly query?: Readonly<Record<string, string | number | boolean | readonly string[] | undefined>>
+export interface KeyRequest<Json = unknown> extends Located<Json> {
   readonly body?: string | Uint8Array
 }
 
@@ -127,7 +123,7 @@ const staleIndex = /^failed (?:to (?:set|delete) key .*index is stale$|index che
 async function transact(batch: readonly Edit[], send: Send, isTrial: boolean, max: number): Promise<Attempt> {
   const operations = operationsOf(batch, isTrial, max)
   const body = `[${operations.map(({ json }) => json).join(',')}]`
-  const reply = await send({ method: 'PUT', path: '/v1/txn', body })
+  const reply = await send({ ...locate('PUT /v1/txn'), body })
   if (reply.status !== 200 && reply.status !== 409) return { failure: failureOf(reply, []) }
   const { Results, Errors } = JSON.parse(reply.text) as TransactionJson
   const written = batch.find(({ after }) => after)?.key
@@ -150,7 +146,7 @@ async function put(
     flags: expire === undefined ? flags : [expiryGuard, flags],
     expire,
   }
-  const reply = await send({ method: 'PUT', path: `/v1/kv/${keyPath(key)}`, query, body: value })
+  const reply = await send({ ...locate('PUT /v1/kv/{key}', { path: { key }, query }), body: value })
   if (reply.status !== 200) return { failure: failureOf(reply, [key]) }
   return isTrial || JSON.parse(reply.text) === true
     ? {}
@@ -180,7 +176,7 @@ export async function readBack(edits: readonly Edit[], send: Send): Promise<Read
   const differing: string[] = []
   const indexes = new Set<number | undefined>()
   for (const { key, after } of edits) {
-    const reply = await send({ method: 'GET', path: `/v1/kv/${keyPath(key)}`, query: { consistent: true } })
+    const reply = await send(locate('GET /v1/kv/{key}', { path: { key }, query: { consistent: true } }))
     const stored = storedIn(reply)
     if (!isSame(stored, after)) differing.push(key)
     if (stored) indexes.add(stored.isLocked ? undefined : stored.index)

@@ -5,7 +5,8 @@
  * in another datacenter. A sync from there would take the hidden keys for absent, and prune them from its
  * target. Proconsul marks the listing of a local token, but Consul does not.
  */
-import { keyPath } from '../domain/key-path.ts'
+import type { Token } from '../../sdk/src/gen/api.ts'
+import { locate } from '../../sdk/src/transport/request.ts'
 import type { KeyReply, Send } from './apply.ts'
 
 export interface Caller {
@@ -21,7 +22,7 @@ export async function mayHideSilently(prefix: string, caller: Caller, send: Send
   if (isAnonymous === false) return false
   // Only a caller that may read everything below a prefix may list its changes.
   const query = { limit: 1, dc: caller.datacenter || undefined }
-  const changes = await send({ method: 'GET', path: `/v1/kv-changes/${keyPath(prefix)}`, query })
+  const changes = await send(locate('GET /v1/kv-changes/{key}', { path: { key: prefix }, query }))
   if (Array.isArray(jsonOf(changes))) return false
   if (isAnonymous === true) return true
   throw isAnonymous
@@ -39,18 +40,14 @@ export async function countsAsAnonymous(
   if (hasToken && !datacenter) return false
   const isElsewhere = async (): Promise<boolean> =>
     !!datacenter && datacenter.toLowerCase() !== (await ownDatacenter(send))
-  const reply = await send({
-    method: 'GET',
-    path: '/v1/acl/token/self',
-    query: { dc: datacenter || undefined },
-  })
+  const reply = await send(locate('GET /v1/acl/token/self', { query: { dc: datacenter || undefined } }))
   if (reply.status === 401) return false
   const isLookupUnavailable = !jsonOf(reply) && !reply.text.includes('ACL not found')
   if (trustsToken && hasToken && isLookupUnavailable) return false
   // `/v1/acl` may be blocked, or need a primary that is down. A token still counts in the agent's datacenter.
   if (reply.status !== 200 && hasToken && !(await isElsewhere())) return false
   if (reply.status === 429 || reply.status >= 500) throw new Error(`status ${reply.status}`)
-  const self = jsonOf(reply) as { readonly AccessorID?: string; readonly Local?: boolean } | undefined
+  const self = jsonOf(reply) as Partial<Token> | undefined
   if (!self?.AccessorID || self.AccessorID === anonymousAccessorId) return true
   // A datacenter without replicated tokens lets the primary answer, which also knows its own local ones.
   return Boolean(self.Local) && isElsewhere()
@@ -58,9 +55,7 @@ export async function countsAsAnonymous(
 
 /** The list starts with the nearest. Unlike `/v1/agent/self`, it needs no permission. */
 async function ownDatacenter(send: Send): Promise<string | undefined> {
-  const names = jsonOf(
-    await send({ method: 'GET', path: '/v1/catalog/datacenters', query: { dc: undefined } }),
-  )
+  const names = jsonOf(await send(locate('GET /v1/catalog/datacenters', { query: { dc: undefined } })))
   return Array.isArray(names) ? String(names[0]).toLowerCase() : undefined
 }
 

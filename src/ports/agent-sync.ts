@@ -1,6 +1,7 @@
 /**
  * What an agent and the leader exchange besides registrations. See "The sync" in src/agent/local/DESIGN.md.
  */
+import { urlOf } from '../../sdk/src/transport/request.ts'
 import type { Ending } from '../domain/ending.ts'
 
 export const ticketPath = '/v1/internal/sync/ticket'
@@ -8,8 +9,8 @@ export const inventoryPath = '/v1/internal/sync/inventory'
 
 /** The two reads of a sync. `?registered` leaves out operators' overrides, which the agent would otherwise try to undo. */
 export function readTargetsOf(node: string): readonly [services: string, checks: string] {
-  const name = encodeURIComponent(node)
-  return [`/v1/catalog/node-services/${name}?registered`, `/v1/health/node/${name}?registered`]
+  const parts = { path: { node }, query: { registered: true } }
+  return [urlOf('GET /v1/catalog/node-services/{node}', parts), urlOf('GET /v1/health/node/{node}', parts)]
 }
 
 /** On the writes of a sync. External clients can set neither. */

@@ -1,4 +1,11 @@
 /** An API request is plain data, so it can be handled here or sent to another agent unchanged. */
+import {
+  locateAny,
+  queryText,
+  type AnyParts,
+  type Arguments,
+  type Route,
+} from '../../sdk/src/transport/request.ts'
 import type { PortRule } from '../domain/namespace.ts'
 import type { PeerCertificate } from 'node:tls'
 import { Cancellation } from '../base/cancellation.ts'
@@ -132,6 +139,17 @@ export type ApiHandler = (request: ApiRequest) => Promise<ApiReply>
 
 const noBody = Buffer.alloc(0)
 
+/** A request to a described endpoint, as in `apiCall('GET /v1/catalog/node/{node}', { path: { node } })`. */
+export function apiCall<R extends Route>(route: R, ...parts: Arguments<R>): ApiRequest
+export function apiCall(route: Route, parts: AnyParts = {}): ApiRequest {
+  const { method, path, query } = locateAny(route, parts)
+  const { body } = parts
+  const target = path + queryText(query)
+  if (typeof body !== 'string' && !(body instanceof Uint8Array)) return apiRequest(method, target, body)
+  return { ...apiRequest(method, target), body: Buffer.from(body) }
+}
+
+/** For internal routes, and for targets that are already encoded. */
 export function apiRequest(method: string, target: string, body?: unknown): ApiRequest {
   const [path = '', query = ''] = target.split('?')
   const bytes = body === undefined ? noBody : Buffer.from(JSON.stringify(body))

@@ -2,6 +2,7 @@
  * Knows which neighbour, a server of this datacenter, has a path to a datacenter that this server has lost.
  * A firewall can cut off a single server, and gossip does not notice: the others vouch for everybody.
  */
+import { apiCall } from '../ports/request.ts'
 import type { Clock } from '../base/clock.ts'
 import type { Condition } from '../domain/condition.ts'
 import { failure } from '../base/failure.ts'
@@ -10,7 +11,6 @@ import type { Stop } from '../base/stop.ts'
 import { withTimeout } from '../base/timeout.ts'
 import type { AgentLink } from '../agent/link/index.ts'
 import type { ServerMember } from '../agent/membership/tags.ts'
-import { apiRequest } from '../ports/request.ts'
 
 /** The datacenter to which a neighbour must send the request itself. External clients cannot set it. */
 export const detourHeader = 'x-proconsul-detour'
@@ -118,7 +118,7 @@ export class Detours {
 
   async #hasPath({ address }: ServerMember, datacenter: string): Promise<boolean> {
     const { probes, clock } = this.#parts
-    const question = { ...apiRequest('GET', '/v1/status/leader'), headers: { [detourHeader]: datacenter } }
+    const question = { ...apiCall('GET /v1/status/leader'), headers: { [detourHeader]: datacenter } }
     const answer = probes.request(address, question).catch(() => undefined)
     const reply = await withTimeout(clock, probeMsMax, answer)
     if (!reply) question.cancellation.cancel()

@@ -3,12 +3,12 @@
  * handling it must confirm within seconds that it is still reachable. Gossip needs a minute or more to detect the
  * failure of a distant server.
  */
+import { apiCall } from '../ports/request.ts'
 import type { Clock } from '../base/clock.ts'
 import { failure, isFailure } from '../base/failure.ts'
 import type { AgentLink } from '../agent/link/index.ts'
 import { LostServers } from '../agent/membership/lost-servers.ts'
 import { routedHeader } from '../ports/route.ts'
-import { apiRequest } from '../ports/request.ts'
 import type { ServerMember } from '../agent/membership/tags.ts'
 
 /** Most responses arrive within this time. */
@@ -133,7 +133,7 @@ export class Reachability {
 
   async #sendProbe(link: AgentLink, address: string, datacenter: string): Promise<boolean> {
     const { clock } = this.#parts
-    const question = { ...apiRequest('GET', '/v1/status/leader'), headers: { [routedHeader]: '1' } }
+    const question = { ...apiCall('GET /v1/status/leader'), headers: { [routedHeader]: '1' } }
     const { cancellation } = question
     let stepsLeft = silentMs / stepMs
     const step = (): void => {

@@ -1,50 +1,47 @@
 /** The requests of a watch, and the form in which its handler receives the responses. */
+import { locate, queryText, type Located, type PathOf } from '../../sdk/src/transport/request.ts'
 import type { Subject, Watch } from '../config/watches.ts'
 import { exactText, parseExact } from '../formats/exact-json.ts'
-import { keyPath } from '../domain/key-path.ts'
 
 export type WatchQuery = Pick<Watch, 'subject' | 'datacenter' | 'stale'>
 
 /** Returns the path and query. */
 export function targetOf({ subject, datacenter, stale }: WatchQuery): string {
-  const [path, ...flags] = requestOf(subject)
-  const query = [...flags]
-  if (subject.filter) query.push(`filter=${encodeURIComponent(subject.filter)}`)
-  if (datacenter !== undefined) query.push(`dc=${encodeURIComponent(datacenter)}`)
-  if (stale) query.push('stale')
-  return query.length > 0 ? `${path}?${query.join('&')}` : path
+  const { path, query } = requestOf(subject)
+  return path + queryText({ ...query, filter: subject.filter || undefined, dc: datacenter, stale })
 }
 
-function requestOf(subject: Subject): readonly [path: string, ...flags: string[]] {
+function requestOf(subject: Subject): Located {
   switch (subject.type) {
     case 'key':
-      return [`/v1/kv/${encodeKey(subject.key)}`]
+      return locate('GET /v1/kv/{key}', { path: keyOf(subject.key) })
     case 'keyprefix':
-      return [`/v1/kv/${encodeKey(subject.prefix)}`, 'recurse']
+      return locate('GET /v1/kv/{key}', { path: keyOf(subject.prefix), query: { recurse: true } })
     case 'service': {
-      const tags = subject.tags.map((tag) => `tag=${encodeURIComponent(tag)}`)
-      const passing = subject.passingOnly ? ['passing'] : []
-      return [`/v1/health/service/${encodeURIComponent(subject.service)}`, ...tags, ...passing]
+      const query = { tag: subject.tags, passing: subject.passingOnly }
+      return locate('GET /v1/health/service/{service}', { path: subject, query })
     }
-    case 'checks':
-      return subject.service === undefined
-        ? [`/v1/health/state/${encodeURIComponent(subject.state ?? 'any')}`]
-        : [`/v1/health/checks/${encodeURIComponent(subject.service)}`]
+    case 'checks': {
+      if (subject.service !== undefined)
+        return locate('GET /v1/health/checks/{service}', { path: { service: subject.service } })
+      const state = (subject.state ?? 'any') as PathOf<'GET /v1/health/state/{state}'>['state']
+      return locate('GET /v1/health/state/{state}', { path: { state } })
+    }
     case 'event':
-      return ['/v1/event/list', ...(subject.name ? [`name=${encodeURIComponent(subject.name)}`] : [])]
+      return locate('GET /v1/event/list', { query: { name: subject.name || undefined } })
     case 'connect_roots':
-      return ['/v1/agent/connect/ca/roots']
+      return locate('GET /v1/agent/connect/ca/roots')
     case 'connect_leaf':
-      return [`/v1/agent/connect/ca/leaf/${encodeURIComponent(subject.service)}`]
+      return locate('GET /v1/agent/connect/ca/leaf/{service}', { path: subject })
     case 'agent_service':
-      return [`/v1/agent/service/${encodeURIComponent(subject.serviceId)}`]
+      return locate('GET /v1/agent/service/{id}', { path: { id: subject.serviceId } })
     default:
-      return [`/v1/catalog/${subject.type}`]
+      return locate(`GET /v1/catalog/${subject.type}`)
   }
 }
 
 /** Many users write a leading slash that is not part of the key. */
-const encodeKey = (key: string): string => keyPath(key.replace(/^\//, ''))
+const keyOf = (key: string): { readonly key: string } => ({ key: key.replace(/^\//, '') })
 
 interface Pair {
   readonly Key: string

@@ -26,11 +26,14 @@ async function agentWith(homeAt: (count: number) => string | undefined, statusEl
 
 const devAfterFirst = (count: number): string => (count === 1 ? 'default' : 'dev')
 
+const read = async (api: AgentApi, path: string): Promise<unknown> =>
+  (await api.sendTo({ method: 'GET', path, query: {} })).json()
+
 test.each([200, 400, 404])(
   'default is named only after another namespace has answered %i',
   async (status) => {
     const { api, asked } = await agentWith(devAfterFirst, status)
-    for (const path of ['/a', '/b', '/c']) expect(await api.get(path)).toBe('default')
+    for (const path of ['/a', '/b', '/c']) expect(await read(api, path)).toBe('default')
     expect(asked).toEqual(['/a', '/b', '/b?ns=default', '/c?ns=default'])
     expect(api.namespace).toBeUndefined()
   },
@@ -38,12 +41,12 @@ test.each([200, 400, 404])(
 
 test('all requests that were under way are repeated', async () => {
   const { api } = await agentWith(() => 'dev', 200)
-  expect(await Promise.all([api.get('/a'), api.get('/b')])).toEqual(['default', 'default'])
+  expect(await Promise.all([read(api, '/a'), read(api, '/b')])).toEqual(['default', 'default'])
 })
 
 test('the command survives a return to an agent without namespaces', async () => {
   const { api } = await agentWith((count) => (count <= 2 ? 'dev' : undefined))
-  expect([await api.get('/a'), await api.get('/b')]).toEqual(['default', 'default'])
+  expect([await read(api, '/a'), await read(api, '/b')]).toEqual(['default', 'default'])
 })
 
 test.each(['proxy -service=web -upstream=db:9191', 'grpc-certificates -service=web -cert-dir=unused'])(

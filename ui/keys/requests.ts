@@ -102,7 +102,7 @@ export async function readKeys(scope: Scope, names: readonly string[]): Promise<
 
 export const senderTo =
   (scope: Scope): Send =>
-  async ({ method, path, query = {}, body }) => {
+  async ({ method, path, query, body }) => {
     const wanted = { method, url: path + queryText(query), body: body as ApiRequest<unknown>['body'] }
     const response = await fetchIn(scope, wanted)
     const index = Number(response.headers.get('X-Consul-Index')) || undefined

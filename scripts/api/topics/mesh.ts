@@ -303,6 +303,7 @@ export const mesh: Topic = {
     }),
     operation('listAgentRoots', 'GET /v1/agent/connect/ca/roots', "List the agent's root certificates", {
       read: 'index',
+      parameters: { 'stale?': present('Lets any server answer, where the agent cannot use its own copy.') },
       returns: roots,
     }),
     operation('readLeaf', 'GET /v1/agent/connect/ca/leaf/{service}', 'Get a certificate for a service', {

@@ -136,6 +136,7 @@ export const operator: Topic = {
       returns: text('Its Raft address. Empty if there is none.'),
     }),
     operation('listPeers', 'GET /v1/status/peers', 'List the servers', {
+      parameters: { 'stale?': present('Any server answers, even without a leader.') },
       returns: texts('Their Raft addresses.'),
     }),
     operation('readRaftConfiguration', 'GET /v1/operator/raft/configuration', 'Read the Raft configuration', {

@@ -153,11 +153,9 @@ export class Connect extends Endpoints {
     return this.read('GET /v1/connect/intentions/match', {
       query: { by, name },
       // Agents return null for a name without intentions.
-      ...{
-        // Agents return null for a name without intentions.
-        decode: (matches) =>
-          Object.fromEntries(Object.entries(matches).map(([key, found]) => [key, found ?? []])),
-      },
+
+      decode: (matches) =>
+        Object.fromEntries(Object.entries(matches).map(([key, found]) => [key, found ?? []])),
       options,
     }) as Read<Readonly<Record<string, readonly Intention[]>>>
   }

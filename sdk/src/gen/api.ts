@@ -472,7 +472,9 @@
     /** The token's secret. */ readonly Token: string
   }; response: undefined }
   /** Find the leader */ 'GET /v1/status/leader': { path: Record<string, never>; query: Pick<SharedParameters, 'dc'>; body: undefined; response: string }
-  /** List the servers */ 'GET /v1/status/peers': { path: Record<string, never>; query: Pick<SharedParameters, 'dc'>; body: undefined; response: string[] }
+  /** List the servers */ 'GET /v1/status/peers': { path: Record<string, never>; query: {
+    /** Any server answers, even without a leader. */ readonly stale?: true
+  } & Pick<SharedParameters, 'dc'>; body: undefined; response: string[] }
   /** Read the Raft configuration */ 'GET /v1/operator/raft/configuration': { path: Record<string, never>; query: Pick<SharedParameters, 'dc' | 'stale' | 'max_stale' | 'cached' | 'consistent' | 'leader'>; body: undefined; response: RaftConfiguration }
   /** Remove a server */ 'DELETE /v1/operator/raft/peer': { path: Record<string, never>; query: {
     /** The server's ID. */ readonly id?: string
@@ -812,7 +814,9 @@
   /** List the root certificates */ 'GET /v1/connect/ca/roots': { path: Record<string, never>; query: {
     /** Returns only the certificates, in PEM. */ readonly pem?: boolean
   } & Pick<SharedParameters, 'dc' | 'index' | 'wait' | 'stale' | 'max_stale' | 'cached' | 'consistent' | 'leader'>; body: undefined; response: CertificateRoots }
-  /** List the agent's root certificates */ 'GET /v1/agent/connect/ca/roots': { path: Record<string, never>; query: Pick<SharedParameters, 'index' | 'wait'>; body: undefined; response: CertificateRoots }
+  /** List the agent's root certificates */ 'GET /v1/agent/connect/ca/roots': { path: Record<string, never>; query: {
+    /** Lets any server answer, where the agent cannot use its own copy. */ readonly stale?: true
+  } & Pick<SharedParameters, 'index' | 'wait'>; body: undefined; response: CertificateRoots }
   /** Get a certificate for a service */ 'GET /v1/agent/connect/ca/leaf/{service}': { path: {
     /** The service's name. */ readonly service: string
   }; query: {

@@ -27,11 +27,13 @@ type Parameter<T> = T extends true
   ? true | 'true' | 1
   : T extends '1'
     ? 1
-    : T extends readonly (infer Item)[]
-      ? Item | T
-      : T
+    : T extends number
+      ? T | bigint
+      : T extends readonly (infer Item)[]
+        ? Item | T
+        : T
 
-/** Parameters that are undefined or false are omitted. The flags of keys have 64 bits, so they may be digits. */
+/** Parameters that are undefined or false are omitted. The flags of keys have 64 bits, so they may be strings of digits. */
 export type QueryOf<R extends Route> = {
   readonly [Name in keyof Routes[R]['query']]:
     | (Name extends 'flags' ? QueryParameters[Name] : Parameter<Routes[R]['query'][Name]>)

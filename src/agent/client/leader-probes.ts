@@ -1,6 +1,6 @@
 /** Asks servers whether they have a leader. Concurrent callers share one probe for each server. */
 import type { Clock } from '../../base/clock.ts'
-import { apiRequest, isLagging, probeHeader } from '../../ports/request.ts'
+import { apiCall, isLagging, probeHeader } from '../../ports/request.ts'
 import type { AgentLink } from '../link/index.ts'
 import type { ServerMember } from '../membership/tags.ts'
 import type { ServerHealth } from './server-health.ts'
@@ -60,7 +60,7 @@ export class LeaderProbes {
 
   async #send(server: ServerMember): Promise<ProbeResult> {
     const { link, clock, serverHealth } = this.#parts
-    const request = { ...apiRequest('GET', '/v1/status/leader'), headers: { [probeHeader]: '1' } }
+    const request = { ...apiCall('GET /v1/status/leader'), headers: { [probeHeader]: '1' } }
     const [sentAtMs, arrivals] = [clock.nowMs(), link.arrivalsFrom(server.address)]
     const roundTripMs = serverHealth.roundTripMs(server.address)
     const limitMs = Math.max(this.#silentMsMin, silentRoundTrips * roundTripMs)

@@ -2,6 +2,7 @@
  * Reports the network coordinate of this node to the catalog. On a quiet network, most reports would only repeat the last
  * one. So once the leader has said that it keeps the coordinate, the next report waits until that has moved or is old.
  */
+import type { Coordinate as CoordinateJson } from '../../../sdk/src/gen/api.ts'
 import type { Clock } from '../../base/clock.ts'
 import { rawDistance, roundTripMs, type Coordinate } from '../../domain/coordinate.ts'
 import type { Logger } from '../../base/logger.ts'
@@ -10,7 +11,7 @@ import type { Stop } from '../../base/stop.ts'
 import { coordinateJson } from '../../consul-json/coordinate.ts'
 import type { GossipPool } from '../../gossip/index.ts'
 import { keptCoordinateHeader, keptCoordinateMs } from '../../ports/coordinate-reports.ts'
-import { type ApiHandler, apiRequest } from '../../ports/request.ts'
+import { apiCall, type ApiHandler } from '../../ports/request.ts'
 
 /** The minimum reporting interval per agent, and the maximum rate for the whole datacenter. Both match Consul. */
 const intervalMsMin = 15_000
@@ -92,8 +93,8 @@ export class CoordinateReporter {
     const { pool, catalog, clock, log } = this.#parts
     const report = { coordinate: pool.coordinate(), atMs: clock.nowMs() }
     const doubts = this.#doubts
-    const update = { Node: pool.self().name, Coord: coordinateJson(report.coordinate) }
-    const request = apiRequest('PUT', '/v1/coordinate/update', update)
+    const update = { Node: pool.self().name, Coord: coordinateJson(report.coordinate) as CoordinateJson }
+    const request = apiCall('PUT /v1/coordinate/update', { body: update })
     const { status, body, headers } = await catalog({
       ...request,
       headers: { [keptCoordinateHeader.toLowerCase()]: '1' },

@@ -1,6 +1,5 @@
 /** Reports how a restore affects cluster services, which no agent re-registers or removes. */
-import type { Node } from '../../../sdk/src/index.ts'
-import type { AgentApi } from '../agent-api.ts'
+import { observing, type AgentApi } from '../agent-api.ts'
 import type { Finding } from '../../archive/finding.ts'
 import { defaultNamespace } from '../../domain/namespace.ts'
 import { printable } from '../../formats/printable.ts'
@@ -29,7 +28,7 @@ export async function listClusterServices(api: AgentApi): Promise<readonly Insta
 
 export async function otherNamespaces(api: AgentApi): Promise<readonly string[]> {
   try {
-    const all = await api.observe<readonly { readonly Name: string }[]>('/v1/namespaces', { stale: true })
+    const all = await api.call('GET /v1/namespaces', { query: { stale: true }, ...observing })
     if (!Array.isArray(all)) return []
     return all.map(({ Name }) => Name).filter((name) => name !== defaultNamespace)
   } catch (error) {
@@ -42,11 +41,14 @@ export async function otherNamespaces(api: AgentApi): Promise<readonly string[]>
 async function listIn(api: AgentApi): Promise<readonly Instance[]> {
   const found: Instance[] = []
   const query = { stale: true, 'node-meta': 'cluster-services:true' }
-  const nodes = (await api.observe<readonly Node[]>('/v1/catalog/nodes', query)).values()
+  const nodes = (await api.call('GET /v1/catalog/nodes', { query, ...observing })).values()
   const readNodes = async (): Promise<void> => {
     for (const { Node: node } of nodes) {
-      const path = `/v1/catalog/node/${encodeURIComponent(node)}`
-      const contents = await api.observe<{ readonly Services: object } | null>(path, { stale: true })
+      const contents = await api.call('GET /v1/catalog/node/{node}', {
+        path: { node },
+        query: { stale: true },
+        ...observing,
+      })
       for (const id of Object.keys(contents?.Services ?? {}))
         found.push({ id, node, namespace: api.namespace })
     }

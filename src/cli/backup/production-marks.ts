@@ -1,6 +1,6 @@
 /** A backup from before a namespace was marked as production removes that protection. */
 import { defaultNamespace } from '../../domain/namespace.ts'
-import type { AgentApi } from '../agent-api.ts'
+import { observing, type AgentApi } from '../agent-api.ts'
 import { CliError } from '../cli-error.ts'
 
 interface Saved {
@@ -8,15 +8,10 @@ interface Saved {
   readonly isProduction?: boolean
 }
 
-interface Listed {
-  readonly Name: string
-  readonly Production?: boolean
-}
-
 /** The namespaces that a restore of `saved` keeps, but without their mark. `api` is in `default`. */
 export async function marksLostBy(saved: readonly Saved[], api: AgentApi): Promise<string[]> {
   const all = await api
-    .observe<readonly Listed[]>('/v1/namespaces', { stale: true })
+    .call('GET /v1/namespaces', { query: { stale: true }, ...observing })
     .catch((error: unknown) => {
       // Consul lacks the endpoint, and a cluster that cannot list its namespaces must still be restorable.
       if (error instanceof CliError) return []
@@ -26,6 +21,6 @@ export async function marksLostBy(saved: readonly Saved[], api: AgentApi): Promi
     const record = saved.find((each) => each.name === name)
     return record ? !record.isProduction : name === defaultNamespace
   }
-  const marked = Array.isArray(all) ? all.filter(({ Production }: Listed) => Production) : []
-  return marked.map(({ Name }: Listed) => Name).filter(isUnmarked)
+  const marked = Array.isArray(all) ? all.filter(({ Production }) => Production) : []
+  return marked.map(({ Name }) => Name).filter(isUnmarked)
 }

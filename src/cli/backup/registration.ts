@@ -41,7 +41,7 @@ export class Registration {
   }
 
   async end(): Promise<void> {
-    await this.#entry.api.send('PUT', `/v1/agent/service/deregister/${encodeURIComponent(this.#id)}`)
+    await this.#entry.api.send('PUT /v1/agent/service/deregister/{id}', { path: { id: this.#id } })
   }
 
   async #update(status: BackupStatus): Promise<void> {
@@ -52,9 +52,11 @@ export class Registration {
     const names = Object.keys(checks)
     if (this.#registered !== names.join()) await this.#register(names)
     for (const [name, { status: Status, output: Output }] of Object.entries(checks)) {
-      const path = `/v1/agent/check/update/${encodeURIComponent(this.#checkId(name))}`
-      const body = JSON.stringify({ Status, Output })
-      const reply = await this.#entry.api.send('PUT', path, { body, accept: 404 })
+      const reply = await this.#entry.api.send('PUT /v1/agent/check/update/{id}', {
+        path: { id: this.#checkId(name) },
+        body: { Status, Output },
+        accept: 404,
+      })
       // The agent has lost it, or an operator removed it. The next call registers it again.
       if (reply.status === 404) this.#registered = ''
     }
@@ -77,9 +79,9 @@ export class Registration {
           deregisterAfterMs > 0 && { DeregisterCriticalServiceAfter: formatDurationMs(deregisterAfterMs) }),
       })),
     }
-    await api.send('PUT', '/v1/agent/service/register', {
+    await api.send('PUT /v1/agent/service/register', {
       query: { 'replace-existing-checks': true },
-      body: JSON.stringify(definition),
+      body: definition,
     })
     this.#registered = names.join()
   }

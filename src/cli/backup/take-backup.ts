@@ -1,4 +1,5 @@
 import { addAbortSignal, Readable } from 'node:stream'
+import { locate } from '../../../sdk/src/transport/request.ts'
 import { openArchive } from '../../archive/read-archive.ts'
 import type { AgentApi } from '../agent-api.ts'
 import { CountedStream } from './counted-stream.ts'
@@ -37,7 +38,7 @@ export async function takeBackup({ api, store, key }: BackupPlan, signal: AbortS
   const [newest = ''] = newestFirst(await store.list(signal))
   // Even if the clock was set back, the new backup must sort as the newest, or it would be removed first.
   const name = nameAt(Math.max(Date.now(), (timeOf(newest) ?? 0) + 1))
-  const { body } = await api.transfer('GET', '/v1/snapshot')
+  const { body } = await api.transfer(locate('GET /v1/snapshot'))
   const plain = Readable.toWeb(addAbortSignal(signal, body)) as Bytes
   const written = new CountedStream(key === undefined ? plain : await encrypt(plain, key))
   await store.write(name, written.stream, signal).finally(() => written.cancel())

@@ -2,11 +2,6 @@ import { clusterFlags } from '../agent-api.ts'
 import { CliError } from '../cli-error.ts'
 import { agentCommand, expectNoFlags } from '../command.ts'
 
-interface Adoption {
-  readonly Cluster: string
-  readonly ExpiresAt: string
-}
-
 export const adopt = agentCommand({
   purpose: 'Lets the client agents of another cluster move to this one once they have lost their servers.',
   usage: '[flags] [CLUSTER]',
@@ -23,21 +18,20 @@ export const adopt = agentCommand({
     if (args.length > 1 || (flags.end && !cluster))
       throw new CliError('Error! Name one cluster, such as 9f3c41d2')
     if (cluster === undefined) {
-      const all = await api.get<Adoption[]>('/v1/operator/adoptions')
+      const all = await api.call('GET /v1/operator/adoptions')
       const lines = all.map(
         ({ Cluster, ExpiresAt }) => `Agents of cluster ${Cluster} may move here until ${ExpiresAt}.\n`,
       )
       return cli.print(lines.join('') || 'This cluster adopts no agents.\n')
     }
-    const { body } = await api.send(
-      flags.end ? 'DELETE' : 'PUT',
-      `/v1/operator/adoption/${encodeURIComponent(cluster)}`,
-    )
+    const { json } = await api.send(`${flags.end ? 'DELETE' : 'PUT'} /v1/operator/adoption/{cluster}`, {
+      path: { cluster },
+    })
     if (!flags.end)
       return cli.print(
         `For 24 hours, agents of cluster ${cluster} move here once they have lost their servers.\n`,
       )
-    if (api.read(body) !== true)
+    if (json() !== true)
       throw new CliError(`Error! Cluster ${cluster} is not adopted; "operator adopt" lists those that are`)
     cli.print(`Agents of cluster ${cluster} no longer move here. Those that have moved stay.\n`)
   },

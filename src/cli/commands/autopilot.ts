@@ -1,3 +1,4 @@
+import type { AutopilotState } from '../../../sdk/src/gen/api.ts'
 import { formatDurationMs } from '../../base/duration.ts'
 import { compareText } from '../../base/order.ts'
 import { exactText } from '../../formats/exact-json.ts'
@@ -6,20 +7,6 @@ import { pairLines } from '../columns.ts'
 import { agentCommand } from '../command.ts'
 import { CliError } from '../cli-error.ts'
 
-const path = '/v1/operator/autopilot/configuration'
-
-interface Settings {
-  readonly CleanupDeadServers: boolean
-  readonly LastContactThreshold: string
-  readonly MaxTrailingLogs: number
-  readonly MinQuorum: number
-  readonly ServerStabilizationTime: string
-  readonly RedundancyZoneTag: string
-  readonly DisableUpgradeMigration: boolean
-  readonly UpgradeVersionTag: string
-  readonly ModifyIndex: number
-}
-
 export const getConfig = agentCommand({
   purpose: 'Prints the autopilot configuration: how the leader manages the servers.',
   usage: '[flags]',
@@ -27,7 +14,7 @@ export const getConfig = agentCommand({
   flags: clusterFlags,
   errorPrefix: 'Error querying Autopilot configuration',
   async run({ api, cli }) {
-    const settings = await api.get<Settings>(path)
+    const settings = await api.call('GET /v1/operator/autopilot/configuration')
     const shown = [
       ['CleanupDeadServers', settings.CleanupDeadServers],
       ['LastContactThreshold', settings.LastContactThreshold],
@@ -81,10 +68,10 @@ export const setConfig = agentCommand({
   },
   errorPrefix: 'Error setting Autopilot configuration',
   async run({ flags, api, cli }) {
-    const old = await api.get<Settings>(path)
-    const time = (ms: number | undefined, otherwise: string): string =>
+    const old = await api.call('GET /v1/operator/autopilot/configuration')
+    const time = (ms: number | undefined, otherwise: string | undefined): string | undefined =>
       ms === undefined ? otherwise : formatDurationMs(ms)
-    const settings: Settings = {
+    const settings = {
       CleanupDeadServers: flags['cleanup-dead-servers'] ?? old.CleanupDeadServers,
       LastContactThreshold: time(flags['last-contact-threshold'], old.LastContactThreshold),
       MaxTrailingLogs: flags['max-trailing-logs'] ?? old.MaxTrailingLogs,
@@ -96,35 +83,13 @@ export const setConfig = agentCommand({
       ModifyIndex: old.ModifyIndex,
     }
     const query = { cas: old.ModifyIndex }
-    const { body } = await api.send('PUT', path, { query, body: exactText(settings) })
+    const { body } = await api.send('PUT /v1/operator/autopilot/configuration', { query, body: settings })
     if (body.toString().trim() !== 'true') {
       throw new CliError('Configuration could not be atomically updated, please try again')
     }
     cli.print('Configuration updated!\n')
   },
 })
-
-interface State {
-  readonly Healthy: boolean
-  readonly FailureTolerance: number
-  readonly OptimisticFailureTolerance: number
-  readonly Leader: string
-  readonly Voters: readonly string[]
-  readonly Servers: Readonly<Record<string, ServerState>>
-}
-
-interface ServerState {
-  readonly Name: string
-  readonly Address: string
-  readonly Version: string
-  readonly Status: string
-  readonly NodeType: string
-  readonly NodeStatus: string
-  readonly Healthy: boolean
-  readonly LastContact: string
-  readonly LastTerm: number
-  readonly LastIndex: number
-}
 
 export const state = agentCommand({
   purpose: 'Prints the health of each server, and how many more servers may fail.',
@@ -142,12 +107,12 @@ export const state = agentCommand({
     if (format !== 'pretty' && format !== 'json') {
       throw new CliError(`Unknown format: ${format}; choose pretty or json`)
     }
-    const found = await api.get<State>('/v1/operator/autopilot/state')
+    const found = await api.call('GET /v1/operator/autopilot/state')
     cli.print(format === 'json' ? `${exactText(found, 4)}\n` : pretty(found))
   },
 })
 
-function pretty(found: State): string {
+function pretty(found: AutopilotState): string {
   const servers = Object.entries(found.Servers).toSorted(([, a], [, b]) => compareText(a.Name, b.Name))
   const text = [
     ...pairLines(
@@ -167,7 +132,7 @@ function pretty(found: State): string {
   return `${text.join('\n')}\n`
 }
 
-function describe(server: ServerState): string[] {
+function describe(server: AutopilotState['Servers'][string]): string[] {
   return pairLines(
     [
       ['Name', server.Name],

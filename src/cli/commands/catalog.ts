@@ -1,4 +1,4 @@
-import type { CatalogService, Node, Service } from '../../../sdk/src/index.ts'
+import type { CatalogService, Node } from '../../../sdk/src/gen/api.ts'
 import { compareKeys } from '../../base/order.ts'
 import { printable } from '../../formats/printable.ts'
 import { clusterFlags, type AgentApi } from '../agent-api.ts'
@@ -48,11 +48,13 @@ export const catalogNodes = agentCommand({
   errorPrefix: 'Error listing nodes',
   async run({ flags, args, api, cli }) {
     expectNone(args)
-    const path = flags.service
-      ? `/v1/catalog/service/${encodeURIComponent(flags.service)}`
-      : '/v1/catalog/nodes'
+    const { service } = flags
     const query = { near: flags.near, filter: flags.filter, 'node-meta': metaQuery(flags['node-meta']) }
-    const found = unique(await api.get<Row[]>(path, query))
+    const found = unique(
+      await (service
+        ? api.call('GET /v1/catalog/service/{service}', { path: { service }, query })
+        : api.call('GET /v1/catalog/nodes', { query })),
+    )
     if (found.length === 0) cli.printError('No nodes match the given query - try expanding your search.')
     else cli.print(columns(flags.detailed ? detailed(found) : overview(found)))
   },
@@ -111,7 +113,7 @@ export const catalogServices = agentCommand({
     const query = { 'node-meta': metaQuery(flags['node-meta']), peer }
     const services = flags.node
       ? await servicesOf(api, flags.node, peer)
-      : await api.get<Record<string, string[]>>('/v1/catalog/services', query)
+      : await api.call('GET /v1/catalog/services', { query })
     const rows = Object.entries(services).sort(compareKeys)
     if (rows.length === 0) cli.printError('No services match the given query - try expanding your search.')
     else if (flags.tags)
@@ -125,16 +127,12 @@ export const catalogServices = agentCommand({
   },
 })
 
-interface NodeServices {
-  readonly Services: Readonly<Record<string, Service>>
-}
-
 async function servicesOf(
   api: AgentApi,
   node: string,
   peer: string | undefined,
 ): Promise<Record<string, string[]>> {
-  const answer = await api.get<NodeServices | null>(`/v1/catalog/node/${encodeURIComponent(node)}`, { peer })
+  const answer = await api.call('GET /v1/catalog/node/{node}', { path: { node }, query: { peer } })
   // A peer may call a service `constructor`.
   const services: Record<string, string[]> = Object.create(null)
   for (const { Service, Tags } of Object.values(answer?.Services ?? {})) {
@@ -151,7 +149,7 @@ export const catalogDatacenters = agentCommand({
   errorPrefix: 'Error listing datacenters',
   async run({ args, api, cli }) {
     expectNone(args)
-    const names = await api.get<string[]>('/v1/catalog/datacenters')
+    const names = await api.call('GET /v1/catalog/datacenters')
     cli.print(names.map((name) => `${name}\n`).join(''))
   },
 })

@@ -1,4 +1,3 @@
-import type { CheckRun } from '../../../sdk/src/index.ts'
 import { agentCommand } from '../command.ts'
 import { CliError } from '../cli-error.ts'
 
@@ -14,8 +13,9 @@ export const checksRun = agentCommand({
       throw new CliError(
         `Expected the ID of one check, such as service:web-1, but got ${args.length} arguments`,
       )
-    const { body } = await api.send('PUT', `/v1/agent/check/run/${encodeURIComponent(id)}`)
-    const { Status: status, Result: result } = api.read<CheckRun>(body)
+    const { Status: status, Result: result } = await api.call('PUT /v1/agent/check/run/{id}', {
+      path: { id },
+    })
     const pending = status === result.Status ? '' : ` (the check is ${status} until more runs agree)`
     cli.print(`${result.Status}${pending}\n${result.Output && `${result.Output.trimEnd()}\n`}`)
     return result.Status === 'passing' ? 0 : 2

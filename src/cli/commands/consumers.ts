@@ -1,4 +1,5 @@
-import type { Consumer } from '../../features/consumers/listing.ts'
+import type { Consumer } from '../../../sdk/src/gen/api.ts'
+import { locate } from '../../../sdk/src/transport/request.ts'
 import { clusterFlags } from '../agent-api.ts'
 import { columns } from '../columns.ts'
 import { agentCommand } from '../command.ts'
@@ -22,15 +23,23 @@ export const catalogConsumers = agentCommand({
   },
   errorPrefix: 'Error listing consumers',
   async run({ flags: { key, missing, filter, json }, args, api, cli }) {
-    const paths = [
-      ...args.map((service) => `consumers/${encodeURIComponent(service)}`),
-      ...(key === undefined ? [] : [`key-consumers/${encodeURIComponent(key.replace(/^\//, ''))}`]),
-      ...(missing ? ['missing-services'] : []),
-    ]
-    if (paths.length !== 1) throw new CliError('Specify exactly one of: a service, -key=KEY or -missing')
     const query = { filter, peers: args.length > 0 }
-    const { body, headers } = await api.send('GET', `/v1/catalog/${paths[0]}`, { query })
-    const consumers = api.read<Consumer[]>(body)
+    const requests = [
+      ...args.map((service) => locate('GET /v1/catalog/consumers/{service}', { path: { service }, query })),
+      ...(key === undefined
+        ? []
+        : [
+            locate('GET /v1/catalog/key-consumers/{key}', {
+              path: { key: { encoded: encodeURIComponent(key.replace(/^\//, '')) } },
+              query,
+            }),
+          ]),
+      ...(missing ? [locate('GET /v1/catalog/missing-services', { query })] : []),
+    ]
+    if (!requests[0] || requests.length > 1)
+      throw new CliError('Specify exactly one of: a service, -key=KEY or -missing')
+    const { headers, json: read } = await api.sendTo(requests[0])
+    const consumers = read()
     const isFiltered = headers['x-consul-results-filtered-by-acls'] === 'true'
     // An agent does not tell a caller without a token what it has left out.
     const isAnonymous = api.token === undefined && headers['x-consul-default-acl-policy'] === 'deny'

@@ -2,7 +2,7 @@ import { createWriteStream } from 'node:fs'
 import { appendFile, mkdir, rm, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { setTimeout as wait } from 'node:timers/promises'
-import type { AgentSelf } from '../../../sdk/src/index.ts'
+import { locate } from '../../../sdk/src/transport/request.ts'
 import { defaultNamespace } from '../../domain/namespace.ts'
 import { formatDurationMs } from '../../base/duration.ts'
 import { exactText } from '../../formats/exact-json.ts'
@@ -13,11 +13,12 @@ import { CliError } from '../cli-error.ts'
 import type { CliEnvironment } from '../environment.ts'
 
 /** Data that does not change during the capture, by the name of its file. */
-const facts: Readonly<Record<string, string>> = {
-  agent: '/v1/agent/self',
-  host: '/v1/agent/host',
-  members: '/v1/agent/members',
+const facts: Readonly<Record<string, Fact>> = {
+  agent: 'GET /v1/agent/self',
+  host: 'GET /v1/agent/host',
+  members: 'GET /v1/agent/members',
 }
+type Fact = `GET /v1/agent/${'self' | 'host' | 'members' | 'metrics'}`
 const everything = [...Object.keys(facts), 'metrics', 'logs']
 
 export const debug = agentCommand({
@@ -50,7 +51,7 @@ export const debug = agentCommand({
     const { duration: durationMs = 300_000, interval: intervalMs = 30_000, archive = true } = flags
     if (durationMs <= 0 || intervalMs <= 0) throw invalid('duration and interval must be longer than 0s')
     const captured = captureOf(flags.capture)
-    const { Config } = await api.get<AgentSelf>(facts['agent'] as string)
+    const { Config } = await api.call('GET /v1/agent/self')
     const folder = flags.output || `proconsul-debug-${new Date().toISOString().replace(/[:.]/g, '-')}`
     const index = {
       Version: 1,
@@ -134,14 +135,14 @@ class Capture {
   /** This needs a server, which may be just what the agent lacks, and so comes last. */
   async #noteNamespaces(): Promise<void> {
     const all = await this.#api
-      .get<readonly { Name: string }[]>('/v1/internal/ui/namespaces', { stale: true })
+      .call('GET /v1/internal/ui/namespaces', { query: { stale: true } })
       .catch(() => [])
     if (Array.isArray(all) && all.some(({ Name }) => Name !== defaultNamespace))
       await writeFile(join(this.#folder, 'namespaces.json'), `${exactText(all)}\n`)
   }
 
-  async #note(file: string, path: string): Promise<void> {
-    await appendFile(join(this.#folder, file), `${exactText(await this.#api.get(path))}\n`)
+  async #note(file: string, route: Fact): Promise<void> {
+    await appendFile(join(this.#folder, file), `${exactText(await this.#api.call(route))}\n`)
   }
 
   /**
@@ -151,7 +152,7 @@ class Capture {
   async #measure(intervalMs: number, over: AbortSignal): Promise<void> {
     for (let count = 1; !over.aborted; count++) {
       try {
-        await this.#note('metrics.json', '/v1/agent/metrics')
+        await this.#note('metrics.json', 'GET /v1/agent/metrics')
         this.#cli.print(`==> Capture successful ${new Date().toISOString()} (${count})\n`)
       } catch (error) {
         if (!(error instanceof CliError)) throw error
@@ -163,8 +164,8 @@ class Capture {
 
   /** Resolves with a function that stops following the log. */
   async #followLog(): Promise<() => Promise<void>> {
-    const query = { loglevel: 'debug' }
-    const { body } = await this.#api.transfer('GET', '/v1/agent/monitor', { query })
+    const query = { loglevel: 'debug' } as const
+    const { body } = await this.#api.transfer(locate('GET /v1/agent/monitor', { query }))
     const file = createWriteStream(join(this.#folder, 'consul.log'))
     const written = new Promise<void>((resolve, reject) => file.on('finish', resolve).on('error', reject))
     body.on('error', () => file.end()).pipe(file)

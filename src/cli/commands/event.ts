@@ -1,4 +1,3 @@
-import type { UserEvent } from '../../../sdk/src/index.ts'
 import { clusterFlags } from '../agent-api.ts'
 import { agentCommand } from '../command.ts'
 import { CliError } from '../cli-error.ts'
@@ -21,7 +20,8 @@ export const event = agentCommand({
   async run({ flags, args, api, cli }) {
     if (!flags.name) throw new CliError('Event name must be specified')
     if (args.length > 1) throw new CliError('Too many command line arguments.')
-    const { body } = await api.send('PUT', `/v1/event/fire/${encodeURIComponent(flags.name)}`, {
+    const { ID } = await api.call('PUT /v1/event/fire/{name}', {
+      path: { name: flags.name },
       query: {
         node: flags.node || undefined,
         service: flags.service || undefined,
@@ -29,6 +29,6 @@ export const event = agentCommand({
       },
       body: args[0] ?? '',
     })
-    cli.print(`Event ID: ${api.read<UserEvent>(body).ID}\n`)
+    cli.print(`Event ID: ${ID}\n`)
   },
 })

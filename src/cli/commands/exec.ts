@@ -1,4 +1,3 @@
-import type { AgentSelf, HealthEntry, UserEvent } from '../../../sdk/src/index.ts'
 import { clusterFlags, type AgentApi } from '../agent-api.ts'
 import { agentCommand } from '../command.ts'
 import { HeldSession } from '../lock/held-session.ts'
@@ -55,11 +54,12 @@ export const exec = agentCommand({
       await keys.write(`${folder}job`, { acquire: session.id }, JSON.stringify(task))
       report('Uploaded remote execution spec')
       await pause(flags['wait-repl'] ?? defaultReplicationMs, session.lost)
-      const { body } = await api.send('PUT', '/v1/event/fire/_rexec', {
+      const { ID } = await api.call('PUT /v1/event/fire/{name}', {
+        path: { name: '_rexec' },
         query: { node: node || undefined, service: service || undefined, tag: tag || undefined },
         body: JSON.stringify({ Prefix, Session: session.id }),
       })
-      report(`Fired remote execution event: ${api.read<UserEvent>(body).ID}`)
+      report(`Fired remote execution event: ${ID}`)
       return await new OutputCollector({
         keys,
         folder,
@@ -75,7 +75,7 @@ export const exec = agentCommand({
 
 /** The session's keys are deleted when it ends. In another datacenter it needs a node that exists there. */
 async function openSession(api: AgentApi, datacenter: string | undefined): Promise<HeldSession> {
-  const { Config } = await api.get<AgentSelf>('/v1/agent/self')
+  const { Config } = await api.call('GET /v1/agent/self')
   const { Datacenter: here, NodeName } = Config
   const wish = {
     name: `Remote Exec via ${NodeName}@${here}`,
@@ -85,7 +85,10 @@ async function openSession(api: AgentApi, datacenter: string | undefined): Promi
     leaseMs: ttlMs,
   } as const
   if (!datacenter || datacenter === here) return HeldSession.create(api, wish)
-  const servers = await api.get<HealthEntry[]>('/v1/health/service/consul', { passing: true })
+  const servers = await api.call('GET /v1/health/service/{service}', {
+    path: { service: 'consul' },
+    query: { passing: true },
+  })
   const [server] = servers
   if (!server) throw new CliError(`Failed to create session: no healthy server in ${datacenter}`)
   return HeldSession.create(api, { ...wish, node: server.Node.Node })

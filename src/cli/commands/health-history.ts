@@ -1,5 +1,5 @@
+import type { HealthChange } from '../../../sdk/src/gen/api.ts'
 import { exitCodeBeside } from '../../domain/ending.ts'
-import type { EntryJson } from '../../features/history/json.ts'
 import { clusterFlags } from '../agent-api.ts'
 import { columns } from '../columns.ts'
 import { agentCommand } from '../command.ts'
@@ -43,15 +43,17 @@ export const healthHistory = agentCommand({
     if (args.length > 0)
       throw new CliError(`Too many arguments (expected 0, got ${args.length}); use -service or -node`)
     const { service, node, instance, since, until, filter, limit = limitDefault } = flags
-    const entries = await api.get<EntryJson[]>('/v1/health/history', {
-      service,
-      node,
-      instance,
-      since,
-      until,
-      filter,
-      limit,
-      states: true,
+    const entries = await api.call('GET /v1/health/history', {
+      query: {
+        service,
+        node,
+        instance,
+        since,
+        until,
+        filter,
+        limit,
+        states: true,
+      },
     })
     if (flags.json) cli.print(`${JSON.stringify(entries, undefined, 2)}\n`)
     else if (entries.length === 0) cli.printError('No changes match the given query.')
@@ -61,7 +63,7 @@ export const healthHistory = agentCommand({
   },
 })
 
-function rowOf(entry: EntryJson): string[] {
+function rowOf(entry: HealthChange): string[] {
   const { Time, Node, ServiceID, ServiceName, Output } = entry
   const instance = ServiceID.includes(ServiceName) ? ServiceID : `${ServiceID} (${ServiceName})`
   return [Time, Node || '-', (ServiceID ? instance : ServiceName) || '-', changeOf(entry), outputLine(Output)]
@@ -80,7 +82,7 @@ const endings = {
   'node-failed': 'removed with its failed node',
 }
 
-const states: Partial<Record<EntryJson['Kind'], string>> = {
+const states: Partial<Record<HealthChange['Kind'], string>> = {
   gone: 'service is gone',
   dismissal: 'service dismissed',
   flapping: 'flapping',
@@ -97,7 +99,7 @@ function changeOf({
   Cause,
   Output,
   ExitCode,
-}: EntryJson): string {
+}: HealthChange): string {
   if (states[Kind]) return states[Kind]
   if (Kind === 'registration') return To === 'starting' ? 'registered, starting' : 'registered'
   // A later release may add causes.

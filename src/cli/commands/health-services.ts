@@ -1,10 +1,9 @@
+import type { NamespaceSummary, Timeline } from '../../../sdk/src/gen/api.ts'
 import { counted } from '../../base/counted.ts'
 import { compareText } from '../../base/order.ts'
 import { exitCodeBeside } from '../../domain/ending.ts'
 import { defaultNamespace } from '../../domain/namespace.ts'
-import type { TimelineJson } from '../../features/history/json.ts'
 import { serviceStates } from '../../features/history/states.ts'
-import type { NamespaceSummary } from '../../features/web-ui/list-namespaces.ts'
 import { clusterFlags, type AgentApi } from '../agent-api.ts'
 import { columns } from '../columns.ts'
 import { agentCommand } from '../command.ts'
@@ -33,10 +32,10 @@ export const healthServices = agentCommand({
     if (args.length > 0)
       throw new CliError(`Too many arguments (expected 0, got ${args.length}); use -service`)
     const { service, failing, filter } = flags
-    const { body, headers } = await api.send('GET', '/v1/health/timelines', {
+    const { json, headers } = await api.send('GET /v1/health/timelines', {
       query: { gone: true, service, failing, filter },
     })
-    const rows = api.read<TimelineJson[]>(body)
+    const rows = json()
     rows.sort((a, b) => urgency(a) - urgency(b) || compareText(a.ServiceName, b.ServiceName))
     if (flags.json) cli.print(`${JSON.stringify(rows, undefined, 2)}\n`)
     else if (rows.length > 0)
@@ -54,7 +53,7 @@ export const healthServices = agentCommand({
 
 /** Undefined if unknown. The list of services is valid without them. */
 async function readableNamespaces(api: AgentApi): Promise<readonly NamespaceSummary[] | undefined> {
-  const all = await api.get<NamespaceSummary[]>('/v1/internal/ui/namespaces').catch(() => undefined)
+  const all = await api.call('GET /v1/internal/ui/namespaces').catch(() => undefined)
   return Array.isArray(all) ? all : undefined
 }
 
@@ -86,14 +85,14 @@ function failuresElsewhere(own: string, all: readonly NamespaceSummary[]): reado
     })
 }
 
-const urgency = ({ State }: TimelineJson): number => serviceStates.findIndex((each) => each === State)
+const urgency = ({ State }: Timeline): number => serviceStates.findIndex((each) => each === State)
 
-function rowOf({ ServiceName, State, StateSince, Instances, Gone }: TimelineJson): string[] {
+function rowOf({ ServiceName, State, StateSince, Instances, Gone }: Timeline): string[] {
   const cause = Gone ? outputLine(`${Gone.Cause} on ${Gone.Node}${endingDetail(Gone)}`) : ''
   return [ServiceName, State, StateSince, `${Instances?.Healthy} of ${Instances?.Total}`, cause]
 }
 
-function endingDetail({ ExitCode, Output }: NonNullable<TimelineJson['Gone']>): string {
+function endingDetail({ ExitCode, Output }: NonNullable<Timeline['Gone']>): string {
   return exitCodeBeside(Output, ExitCode) + (Output && `: ${Output}`)
 }
 
@@ -107,8 +106,7 @@ export const healthDismiss = agentCommand({
     const [name] = args
     if (!name || args.length > 1)
       throw new CliError(`Expected the name of one service, but got ${args.length} arguments`)
-    const { body } = await api.send('DELETE', `/v1/health/gone/${encodeURIComponent(name)}`)
-    if (!api.read<boolean>(body))
+    if (!(await api.call('DELETE /v1/health/gone/{service}', { path: { service: name } })))
       throw new CliError(
         `The service ${JSON.stringify(name)} is not gone; "proconsul health services" lists those that are`,
       )

@@ -1,4 +1,4 @@
-import type { TrafficChangeJson } from '../../features/history/traffic/record.ts'
+import type { TrafficChange } from '../../../sdk/src/gen/api.ts'
 import { clusterFlags } from '../agent-api.ts'
 import { columns } from '../columns.ts'
 import { agentCommand } from '../command.ts'
@@ -34,7 +34,7 @@ export const healthTrafficChanges = agentCommand({
       throw new CliError(`Too many arguments (expected 0, got ${args.length}); use -service or -node`)
     const { service, node, since, until, filter, limit = limitDefault } = flags
     const query = { service, node, since, until, filter, limit }
-    const changes = await api.get<TrafficChangeJson[]>('/v1/health/traffic-changes', query)
+    const changes = await api.call('GET /v1/health/traffic-changes', { query })
     if (flags.json) cli.print(`${JSON.stringify(changes, undefined, 2)}\n`)
     else if (changes.length === 0) cli.printError('No changes match the given query.')
     else cli.print(columns([['Time', 'Author', 'Subject', 'Change', 'Reason'], ...changes.map(rowOf)]))
@@ -43,20 +43,20 @@ export const healthTrafficChanges = agentCommand({
   },
 })
 
-function rowOf(change: TrafficChangeJson): string[] {
+function rowOf(change: TrafficChange): string[] {
   const { Time, Author, Reason } = change
   const author = Author?.Description || Author?.AccessorID || '-'
   return [Time, author, subjectOf(change), changeOf(change), Reason].map(outputLine)
 }
 
-function subjectOf({ Kind, Name, EntryKind, Source, Node, ServiceID }: TrafficChangeJson): string {
+function subjectOf({ Kind, Name, EntryKind, Source, Node, ServiceID }: TrafficChange): string {
   if (Kind === 'intention') return `intention ${Source} => ${Name}`
   if (Kind === 'entry') return `${EntryKind}/${Name}`
   if (Kind === 'override') return ServiceID ? `${ServiceID} on ${Node}` : `node ${Node}`
   return 'cluster'
 }
 
-function changeOf({ Kind, Action, Fields, From, To }: TrafficChangeJson): string {
+function changeOf({ Kind, Action, Fields, From, To }: TrafficChange): string {
   if (Kind === 'restore') return 'snapshot restored'
   const values = From === To ? Fields.join(', ') : [From, To].filter(Boolean).join(' → ')
   const verb = Kind === 'override' ? `${Fields.join().toLowerCase()} ${overrideVerbs[Action]}` : Action

@@ -1,4 +1,3 @@
-import type { AgentSelf } from '../../../sdk/src/index.ts'
 import { compareKeys } from '../../base/order.ts'
 import { agentCommand } from '../command.ts'
 
@@ -9,7 +8,7 @@ export const info = agentCommand({
   flags: {},
   errorPrefix: 'Error querying agent',
   async run({ api, cli }) {
-    const { Stats } = await api.get<Required<AgentSelf>>('/v1/agent/self')
+    const { Stats } = await api.call('GET /v1/agent/self')
     for (const [section, facts] of sorted(Stats)) {
       const lines = sorted(facts).map(([name, value]) => `\t${name} = ${value}\n`)
       cli.print(`${section}:\n${lines.join('')}`)

@@ -21,7 +21,8 @@ export const join = agentCommand({
     let [joined, moved] = [0, '']
     for (const address of args) {
       try {
-        const { headers } = await api.send('PUT', `/v1/agent/join/${encodeURIComponent(address)}`, {
+        const { headers } = await api.send('PUT /v1/agent/join/{address}', {
+          path: { address },
           query: { wan: flags.wan ? 1 : undefined, move: flags.move ? 1 : undefined },
         })
         moved ||= String(headers['x-proconsul-moved-from'] ?? '')

@@ -1,8 +1,6 @@
-import type { KeyringState } from '../../../sdk/src/index.ts'
+import type { Keyring } from '../../../sdk/src/gen/api.ts'
 import { agentCommand } from '../command.ts'
 import { CliError } from '../cli-error.ts'
-
-const path = '/v1/operator/keyring'
 
 const changes = {
   install: { method: 'POST', doing: 'Installing new gossip encryption key' },
@@ -47,11 +45,14 @@ export const keyring = agentCommand({
     const wanted = (['install', 'use', 'remove'] as const).filter((name) => flags[name] !== undefined)
     if (wanted.length + Number(list) + Number(listPrimary) !== 1)
       throw new CliError('Exactly one of -list, -list-primary, -install, -use and -remove is needed')
-    const query = { 'relay-factor': flags['relay-factor'], 'local-only': flags['local-only'] && 'true' }
+    const query = {
+      'relay-factor': flags['relay-factor'],
+      'local-only': flags['local-only'] && 'true',
+    } as const
     const [change] = wanted
     if (change === undefined) {
       cli.print(`==> Gathering installed ${listPrimary ? 'primary ' : ''}encryption keys...\n`)
-      const pools = await api.get<KeyringState[]>(path, query)
+      const pools = await api.call('GET /v1/operator/keyring', { query })
       cli.print(
         pools.map((pool) => describe(pool, listPrimary ? (pool.PrimaryKeys ?? {}) : pool.Keys)).join(''),
       )
@@ -59,9 +60,12 @@ export const keyring = agentCommand({
     }
     const { method, doing } = changes[change]
     cli.print(`==> ${doing}...\n`)
-    const { body } = await api.send(method, path, { query, body: JSON.stringify({ Key: flags[change] }) })
+    const { body, json } = await api.send(`${method} /v1/operator/keyring`, {
+      query,
+      body: { Key: flags[change] ?? '' },
+    })
     // Consul's agents report success only.
-    const pools = body.length === 0 ? [] : api.read<KeyringState[]>(body)
+    const pools = body.length === 0 ? [] : json()
     for (const pool of pools) {
       const missed = Object.entries(pool.Messages ?? {})
       cli.printError(`${nameOf(pool)}: ${pool.NumNodes - missed.length}/${pool.NumNodes} nodes`)
@@ -70,9 +74,9 @@ export const keyring = agentCommand({
   },
 })
 
-const nameOf = ({ WAN, Datacenter }: KeyringState): string => (WAN ? 'WAN' : `${Datacenter} (LAN)`)
+const nameOf = ({ WAN, Datacenter }: Keyring): string => (WAN ? 'WAN' : `${Datacenter} (LAN)`)
 
-function describe(pool: KeyringState, keys: KeyringState['Keys']): string {
+function describe(pool: Keyring, keys: Keyring['Keys']): string {
   const lines = Object.entries(keys).map(([key, nodes]) => `  ${key} [${nodes}/${pool.NumNodes}]\n`)
   return `\n${nameOf(pool)}:\n${lines.toSorted().join('')}`
 }

@@ -1,6 +1,7 @@
+import type { KeyChangeSet } from '../../../sdk/src/gen/api.ts'
 import { clusterFlags } from '../agent-api.ts'
 import { exit, keyCommand, prefixOf } from '../kv/report.ts'
-import { listChanges, type ListedChange } from '../kv/requests.ts'
+import { listChanges } from '../kv/requests.ts'
 
 export const kvChanges = keyCommand({
   purpose: 'Lists who changed which keys below a prefix, newest first.',
@@ -21,7 +22,7 @@ export const kvChanges = keyCommand({
 
 const signs = { created: '+', changed: '~', deleted: '-' } as const
 
-function linesOf({ Index, Time, Author, Keys }: ListedChange): string[] {
+function linesOf({ Index, Time, Author, Keys }: KeyChangeSet): string[] {
   const author = Author ? ` by ${Author.Description || 'token'} (${Author.AccessorID})` : ''
   return [`Change ${Index} at ${Time}${author}`, ...Keys.map(({ Key, Kind }) => `  ${signs[Kind]} ${Key}`)]
 }

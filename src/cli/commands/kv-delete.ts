@@ -1,4 +1,3 @@
-import { keyPath } from '../../domain/key-path.ts'
 import { clusterFlags, type AgentApi } from '../agent-api.ts'
 import { agentCommand } from '../command.ts'
 import { withoutEmptyParts } from '../keys.ts'
@@ -30,16 +29,20 @@ export const kvDelete = agentCommand({
     if (flags.cas && !flags['modify-index']) throw new CliError('Must specify -modify-index with -cas!')
     if (!flags.cas && flags['modify-index']) throw new CliError('Cannot specify -modify-index without -cas!')
     const query = { recurse: flags.recurse, cas: flags.cas ? flags['modify-index'] : undefined }
-    const path = `/v1/kv/${keyPath(key)}`
+    const path = { key }
     if (flags.recurse) await expectNamedNamespaceFor(api, key)
     if (flags.purge) return cli.print(await purge(api, key, flags.recurse))
     const normalized = withoutEmptyParts(key)
     if (normalized !== key) {
       // Deleting a missing key succeeds, but this may be `a/b` with an extra slash.
-      const { status } = await api.send('GET', path, { query: { keys: flags.recurse }, accept: 404 })
+      const { status } = await api.send('GET /v1/kv/{key}', {
+        path,
+        query: { keys: flags.recurse },
+        accept: 404,
+      })
       if (status === 404) throw new CliError(`Error! No key exists at: ${key}; did you mean ${normalized}?`)
     }
-    const { body } = await api.send('DELETE', path, { query })
+    const { body } = await api.send('DELETE /v1/kv/{key}', { path, query })
     if (body.toString().trim() !== 'true') throw new CliError(`Error! Did not delete key ${key}: CAS failed`)
     cli.print(
       `Success! Deleted ${flags.recurse ? 'keys with prefix' : 'key'}${flags.recurse ? inNamespace(api) : ''}: ${key}\n`,
@@ -48,13 +51,13 @@ export const kvDelete = agentCommand({
 })
 
 async function purge(api: AgentApi, key: string, recurse: boolean | undefined): Promise<string> {
-  const name = keyPath(key)
+  const path = { key }
   // Purging a misspelt name would succeed, and leave the secret where it is.
   const known = recurse
-    ? await api.send('GET', `/v1/kv-changes/${name}`, { query: { limit: 1 }, accept: 404 })
-    : await api.send('GET', `/v1/kv/${name}`, { query: { history: true }, accept: 404 })
-  const hadVersions = known.status !== 404 && api.read<unknown[]>(known.body).length > 0
-  const { status } = await api.send('DELETE', `/v1/kv-purge/${name}`, { query: { recurse }, accept: 404 })
+    ? await api.find('GET /v1/kv-changes/{key}', { path, query: { limit: 1 } })
+    : await api.find('GET /v1/kv/{key}?history', { path })
+  const hadVersions = Boolean(known?.length)
+  const { status } = await api.send('DELETE /v1/kv-purge/{key}', { path, query: { recurse }, accept: 404 })
   if (status === 404)
     throw new CliError(
       'Error! Nothing was purged: that needs Proconsul 0.12.0 on this agent and all servers. With Consul, omit -purge',

@@ -1,12 +1,9 @@
-import type { KeyRecord } from '../../../sdk/src/index.ts'
+import type { KeyValue } from '../../../sdk/src/gen/api.ts'
 import { clusterFlags, type AgentApi } from '../agent-api.ts'
 import { columns } from '../columns.ts'
 import { agentCommand } from '../command.ts'
 import { findKeys } from '../keys.ts'
 import { CliError } from '../cli-error.ts'
-
-/** The CLI reads `Flags` as an exact 64-bit integer. */
-export type Pair = Omit<KeyRecord, 'Flags'> & { readonly Flags: number | bigint }
 
 const errorPrefix = 'Error querying Consul agent'
 
@@ -44,7 +41,7 @@ export const kvGet = agentCommand({
       const remedy = key.endsWith('/') ? `; ${cli.program} kv list ${key} prints the keys in it` : ''
       throw new CliError(`Error! No key exists at: ${key}${remedy}`)
     }
-    const valueOf = (pair: Pair): Buffer => (flags.base64 ? Buffer.from(pair.Value ?? '') : decode(pair))
+    const valueOf = (pair: KeyValue): Buffer => (flags.base64 ? Buffer.from(pair.Value ?? '') : decode(pair))
     for (const [at, pair] of pairs.entries()) {
       if (flags.detailed) cli.print((at > 0 ? '\n' : '') + describe(pair))
       else if (flags.recurse) cli.print(`${pair.Key}:`)
@@ -68,21 +65,22 @@ export const kvList = agentCommand({
 const newline = Buffer.from('\n')
 
 async function listKeys(api: AgentApi, prefix: string, separator: string): Promise<string> {
-  const query = { keys: true, separator: separator || undefined }
-  const found = await findKeys(api, prefix, query)
-  const keys = found ? api.read<string[]>(found) : []
+  const { status, json } = await findKeys(api, 'GET /v1/kv/{key}?keys', prefix, {
+    separator: separator || undefined,
+  })
+  const keys = status === 404 ? [] : json()
   return keys.map((key) => `${key}\n`).join('')
 }
 
-async function read(api: AgentApi, key: string, recurse: boolean): Promise<Pair[]> {
-  const found = await findKeys(api, key, { recurse })
-  return found ? api.read<Pair[]>(found) : []
+async function read(api: AgentApi, key: string, recurse: boolean): Promise<KeyValue[]> {
+  const { status, json } = await findKeys(api, 'GET /v1/kv/{key}', key, { recurse })
+  return status === 404 ? [] : json()
 }
 
-const decode = ({ Value }: Pair): Buffer => Buffer.from(Value ?? '', 'base64')
+const decode = ({ Value }: KeyValue): Buffer => Buffer.from(Value ?? '', 'base64')
 
 /** Everything except the value, which may be binary. */
-function describe(pair: Pair): string {
+function describe(pair: KeyValue): string {
   const facts = columns(
     [
       ['CreateIndex', pair.CreateIndex],

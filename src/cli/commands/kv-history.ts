@@ -1,18 +1,9 @@
-import { keyPath } from '../../domain/key-path.ts'
+import type { KeyVersion } from '../../../sdk/src/gen/api.ts'
 import { clusterFlags, type AgentApi } from '../agent-api.ts'
 import { columns } from '../columns.ts'
 import { agentCommand } from '../command.ts'
 import { withoutEmptyParts } from '../keys.ts'
 import { CliError } from '../cli-error.ts'
-
-interface Version {
-  readonly ModifyIndex: number
-  readonly Time: string | null
-  readonly Deleted: boolean
-  readonly Flags: number | bigint
-  readonly Value: string | null
-  readonly Author?: { readonly AccessorID: string; readonly Description: string }
-}
 
 export const kvHistory = agentCommand({
   purpose: 'Prints the latest versions of a key, or restores one.',
@@ -56,11 +47,10 @@ export const kvHistory = agentCommand({
 async function findVersions(
   api: AgentApi,
   given: string,
-): Promise<{ readonly key: string; readonly versions: readonly Version[] }> {
+): Promise<{ readonly key: string; readonly versions: readonly KeyVersion[] }> {
   for (const key of new Set([given, withoutEmptyParts(given)])) {
-    const call = { query: { history: true }, accept: 404 }
-    const { status, body } = await api.send('GET', `/v1/kv/${keyPath(key)}`, call)
-    if (status !== 404) return { key, versions: api.read<Version[]>(body) }
+    const versions = await api.find('GET /v1/kv/{key}?history', { path: { key } })
+    if (versions) return { key, versions }
   }
   throw new CliError(`Error! Nothing is known about the key: ${given}`)
 }
@@ -69,7 +59,7 @@ const header = ['Version', 'Written', 'Bytes', 'Value']
 const previewMax = 50
 
 /** Includes the token columns only if a version has an author. */
-function tableOf(versions: readonly Version[]): string {
+function tableOf(versions: readonly KeyVersion[]): string {
   if (!versions.some(({ Author }) => Author)) return columns([header, ...versions.map(rowOf)])
   const rows = versions.map((each) =>
     rowOf(each).toSpliced(2, 0, each.Author?.AccessorID ?? '-', each.Author?.Description || '-'),
@@ -77,7 +67,7 @@ function tableOf(versions: readonly Version[]): string {
   return columns([header.toSpliced(2, 0, 'Token', 'Description'), ...rows])
 }
 
-function rowOf({ ModifyIndex, Time, Deleted, Value }: Version): (string | number)[] {
+function rowOf({ ModifyIndex, Time, Deleted, Value }: KeyVersion): (string | number)[] {
   const written = Time ?? 'unknown'
   if (Deleted) return [ModifyIndex, written, '-', '(deleted)']
   const bytes = Buffer.from(Value ?? '', 'base64')
@@ -90,17 +80,15 @@ function rowOf({ ModifyIndex, Time, Deleted, Value }: Version): (string | number
 async function restore(
   api: AgentApi,
   key: string,
-  { version, newest }: { readonly version: Version; readonly newest: Version | undefined },
+  { version, newest }: { readonly version: KeyVersion; readonly newest: KeyVersion | undefined },
 ): Promise<void> {
-  const path = `/v1/kv/${keyPath(key)}`
-  const { status, body } = await api.send('GET', path, { accept: 404 })
-  const [current] = status === 404 ? [] : api.read<Pick<Version, 'ModifyIndex' | 'Value' | 'Flags'>[]>(body)
+  const [current] = (await api.find('GET /v1/kv/{key}', { path: { key } })) ?? []
   const isNewest = current
     ? !newest?.Deleted && current.Value === newest?.Value && current.Flags === newest.Flags
     : newest?.Deleted
   const query = { cas: current?.ModifyIndex ?? 0, flags: String(version.Flags) }
-  const write = { query, body: Buffer.from(version.Value ?? '', 'base64') }
-  if (!isNewest || (await api.send('PUT', path, write)).body.toString().trim() !== 'true') {
+  const write = { path: { key }, query, body: Buffer.from(version.Value ?? '', 'base64') }
+  if (!isNewest || (await api.send('PUT /v1/kv/{key}', write)).body.toString().trim() !== 'true') {
     throw new CliError(`Error! Did not write to ${key}: someone else has just changed it`)
   }
 }

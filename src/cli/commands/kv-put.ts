@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs'
+import type { QueryOf } from '../../../sdk/src/transport/request.ts'
 import { expiryGuard } from '../../domain/key-expiry.ts'
-import { keyPath } from '../../domain/key-path.ts'
 import { decodeText } from '../../formats/text.ts'
-import { clusterFlags, type Query } from '../agent-api.ts'
+import { clusterFlags } from '../agent-api.ts'
 import { agentCommand } from '../command.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliEnvironment } from '../environment.ts'
@@ -66,7 +66,8 @@ export const kvPut = agentCommand({
       acquire: flags.acquire ? flags.session : undefined,
       release: flags.release ? flags.session : undefined,
     }
-    const reply = await api.send('PUT', `/v1/kv/${keyPath(key)}`, {
+    const reply = await api.send('PUT /v1/kv/{key}', {
+      path: { key },
       query,
       body: flags.base64 ? decode(body) : body,
     })
@@ -84,7 +85,10 @@ export const kvPut = agentCommand({
   },
 })
 
-export function flagsAndExpiry(flags: string | undefined, expire: string | undefined): Query {
+export function flagsAndExpiry(
+  flags: string | undefined,
+  expire: string | undefined,
+): QueryOf<'PUT /v1/kv/{key}'> {
   return expire === undefined ? { flags } : { flags: [expiryGuard, flags ?? '0'], expire }
 }
 

@@ -83,7 +83,7 @@ async function readChanges(
   for (const change of new Set(numbers)) {
     if (!/^[1-9]\d*$/.test(change))
       throw refusal(`Invalid change "${change}"; use a number that kv changes lists`)
-    const [found] = await listChanges(api, prefix, { change, consistent: true })
+    const [found] = await listChanges(api, prefix, { change: BigInt(change), consistent: true })
     if (!found)
       throw refusal(
         `The servers keep no change ${change} below ${prefix || '/'}${inNamespace(api)}; see kv changes, or sync the earlier files`,

@@ -4,18 +4,15 @@ import { exactText } from '../../formats/exact-json.ts'
 import { parseMerging } from '../../formats/members.ts'
 import { parseDurationMs } from '../../base/duration.ts'
 import { expiryRange, isExpiry } from '../../domain/key-expiry.ts'
-import { keyPath } from '../../domain/key-path.ts'
 import { decodeText } from '../../formats/text.ts'
 import { withoutTrailing } from '../../base/text-end.ts'
-import { observerHeader } from '../../ports/route.ts'
-import { clusterFlags, type AgentApi, type ApiCall } from '../agent-api.ts'
+import { clusterFlags, observing, type AgentApi, type Answer } from '../agent-api.ts'
 import { agentCommand } from '../command.ts'
 import { describeJsonError } from '../json-error.ts'
-import { findKeysResponse, isMarkedFiltered } from '../keys.ts'
+import { findKeys, isMarkedFiltered } from '../keys.ts'
 import { mayHideKeys } from '../kv/requests.ts'
 import { CliError } from '../cli-error.ts'
 import { decodeBase64, flagsAndExpiry, readValue } from './kv-put.ts'
-import type { Pair } from './kv-get.ts'
 import { expectNamedNamespaceFor, expectOwnNamespace, inNamespace } from '../namespaces.ts'
 
 interface Entry {
@@ -37,8 +34,8 @@ export const kvExport = agentCommand({
   async run({ args, api, cli }) {
     if (args.length > 1) throw new CliError(`Too many arguments (expected 1, got ${args.length})`)
     const prefix = (args[0] ?? '').replace(/^\//, '')
-    const found = await findKeysResponse(api, prefix, { recurse: true })
-    const pairs = found.status === 404 ? [] : api.read<readonly Pair[]>(found.body)
+    const found = await findKeys(api, 'GET /v1/kv/{key}', prefix, { recurse: true })
+    const pairs = found.status === 404 ? [] : found.json()
     const entries = pairs.map(({ Key: key, Flags: flags, Value, Expire: expire }): Entry => {
       return { key, flags, value: Value ?? '', ...(expire !== undefined && { expire }) }
     })
@@ -80,7 +77,10 @@ export const kvImport = agentCommand({
     for (const { key, namespace } of entries) expectOwnNamespace(api, key, namespace)
     const write = async ({ key: name, flags: number, value, expire }: Decoded): Promise<string> => {
       const query = flagsAndExpiry(String(number), expire)
-      const answer = await sendFor(name, api, 'PUT', { query, body: value })
+      const answer = await textFor(
+        name,
+        api.send('PUT /v1/kv/{key}', { path: { key: name }, query, body: value }),
+      )
       if (answer !== 'true') throw new CliError(`${errorPrefix} for key ${name}`)
       return name
     }
@@ -150,7 +150,7 @@ const unprintable = /\p{C}|(?! )\p{Z}/u
 export async function checkName(api: AgentApi, name: string): Promise<void> {
   if (!mayBeRefused.test(name)) return
   try {
-    await sendFor(name, api, 'GET', { accept: 404, headers: { [observerHeader]: '1' } })
+    await textFor(name, api.send('GET /v1/kv/{key}', { path: { key: name }, accept: 404, ...observing }))
   } catch (error) {
     if (!(error instanceof CliError)) throw error
     const remedy = unprintable.test(name)
@@ -161,10 +161,9 @@ export async function checkName(api: AgentApi, name: string): Promise<void> {
 }
 
 /** Adds the key to the error message. */
-async function sendFor(name: string, api: AgentApi, method: string, call: ApiCall): Promise<string> {
+async function textFor(name: string, answer: Promise<Answer<unknown>>): Promise<string> {
   try {
-    const { body } = await api.send(method, `/v1/kv/${keyPath(name)}`, call)
-    return body.toString().trim()
+    return (await answer).body.toString().trim()
   } catch (error) {
     if (!(error instanceof CliError)) throw error
     throw new CliError(error.message.replace(errorPrefix, () => `${errorPrefix} for key ${name}`))

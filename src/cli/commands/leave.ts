@@ -15,7 +15,7 @@ export const leave = agentCommand({
       const other = "to remove another node, use 'force-leave'"
       throw new CliError(`Error found unexpected args: [${args.join(' ')}]; ${other}`)
     }
-    await api.send('PUT', '/v1/agent/leave', { query: { force: flags.force } })
+    await api.send('PUT /v1/agent/leave', { query: { force: flags.force } })
     cli.print('Graceful leave complete\n')
   },
 })
@@ -34,7 +34,7 @@ export const forceLeave = agentCommand({
   errorPrefix: 'Error force leaving',
   async run({ flags, args, api }) {
     if (args.length !== 1) throw new CliError('A single node name must be specified to force leave.')
-    const query = { prune: flags.prune ? 1 : undefined, wan: flags.wan ? 1 : undefined }
-    await api.send('PUT', `/v1/agent/force-leave/${encodeURIComponent(args[0] as string)}`, { query })
+    const query = { prune: flags.prune ? 1 : undefined, wan: flags.wan ? 1 : undefined } as const
+    await api.send('PUT /v1/agent/force-leave/{node}', { path: { node: args[0] as string }, query })
   },
 })

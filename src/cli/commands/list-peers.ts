@@ -1,10 +1,10 @@
-import type { RaftConfiguration } from '../../../sdk/src/index.ts'
+import type { RaftConfiguration } from '../../../sdk/src/gen/api.ts'
 import { parseDurationMs } from '../../base/duration.ts'
-import { clusterFlags, type AgentApi } from '../agent-api.ts'
+import { clusterFlags, type AgentApi, type CallOptions } from '../agent-api.ts'
 import { columns } from '../columns.ts'
 import { agentCommand } from '../command.ts'
 
-type Peer = RaftConfiguration['Servers'][number] & { readonly LastIndex?: number }
+type Peer = RaftConfiguration['Servers'][number]
 
 export const listPeers = agentCommand({
   purpose:
@@ -17,9 +17,7 @@ export const listPeers = agentCommand({
   flags: clusterFlags,
   errorPrefix: 'Error getting peers: Failed to retrieve raft configuration',
   async run({ api, cli }) {
-    const { Servers } = await api.get<{ readonly Servers: readonly Peer[] }>(
-      '/v1/operator/raft/configuration',
-    )
+    const { Servers } = await api.call('GET /v1/operator/raft/configuration')
     const leader = Servers.find(({ Leader }) => Leader)
     const rows = Servers.map((peer) => [
       peer.Node,
@@ -53,15 +51,11 @@ const answerMsMax = 2_000
 const silentMsMax = 1_000
 const aliveStatus = 1
 
-/** The health endpoint answers with 429 if a server is unhealthy. */
-async function getSoon<T>(api: AgentApi, path: string): Promise<T> {
-  const { body } = await api.send('GET', path, { accept: 429, signal: AbortSignal.timeout(answerMsMax) })
-  return api.read(body)
-}
+/** Status 429 means that a server is unhealthy. */
+const soon = (): CallOptions => ({ accept: 429, signal: AbortSignal.timeout(answerMsMax) })
 
 async function silentToLeader(api: AgentApi): Promise<readonly string[]> {
-  type Health = { Servers: { ID: string; Healthy: boolean; SerfStatus: string; LastContact: string }[] }
-  const { Servers } = await getSoon<Health>(api, '/v1/operator/autopilot/health')
+  const { Servers } = await api.call('GET /v1/operator/autopilot/health', soon())
   return Servers.flatMap(({ ID, Healthy, SerfStatus, LastContact }) => {
     const isSilent = (parseDurationMs(LastContact) ?? 0) >= silentMsMax
     return !Healthy && (isSilent || SerfStatus === 'failed') ? ID : []
@@ -70,9 +64,9 @@ async function silentToLeader(api: AgentApi): Promise<readonly string[]> {
 
 /** A renamed server leaves a failed member with its ID behind. */
 async function failedInGossip(api: AgentApi): Promise<readonly string[]> {
-  const members = await getSoon<{ Status: number; Tags: { id: string } }[]>(api, '/v1/agent/members')
+  const members = await api.call('GET /v1/agent/members', soon())
   const alive = new Set(members.flatMap(({ Status, Tags }) => (Status === aliveStatus ? Tags.id : [])))
-  return members.map(({ Tags }) => Tags.id).filter((id) => !alive.has(id))
+  return members.flatMap(({ Tags }) => Tags.id ?? []).filter((id) => !alive.has(id))
 }
 
 function trails(peer: Peer, leader: Peer | undefined): string {

@@ -2,7 +2,7 @@ import { posix } from 'node:path'
 import { leaseTerms, type LeaseTerms } from '../../../sdk/src/locks/lease.ts'
 import { timerMsMax } from '../../base/clock.ts'
 import { formatDurationMs } from '../../base/duration.ts'
-import { clusterFlags, type AgentApi } from '../agent-api.ts'
+import { clusterFlags, observing, type AgentApi } from '../agent-api.ts'
 import { agentCommand } from '../command.ts'
 import type { Contest } from '../lock/contest.ts'
 import { untilLost } from '../lock/guard.ts'
@@ -12,7 +12,6 @@ import { Mutex } from '../lock/mutex.ts'
 import { aborted, pause } from '../lock/pause.ts'
 import { Semaphore } from '../lock/semaphore.ts'
 import { passSignals, programFor, type Program, type RunningProgram } from '../program.ts'
-import { observerHeader } from '../../ports/route.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliEnvironment } from '../environment.ts'
 import { namespaceVariables } from '../namespaces.ts'
@@ -78,8 +77,8 @@ export const lock = agentCommand({
     if (timeout < 0) throw new CliError('Timeout must be positive')
     if (retries < 0) throw new CliError(`Number for 'monitor-retry' must be >= 0`)
     // This only shows that an agent answers. A token that may hold the lock needs no `agent:read`.
-    const self = await api.send('GET', '/v1/agent/self', { accept: 403, headers: { [observerHeader]: '1' } })
-    if (self.status === 200) api.read(self.body)
+    const self = await api.send('GET /v1/agent/self', { accept: 403, ...observing })
+    if (self.status === 200) self.json()
     const prefix = (args[0] ?? '').replace(/^\//, '')
     const words = args.slice(1)
     const graceMs = Math.min(graceMsMax, ttlMs)

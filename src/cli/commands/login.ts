@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs'
+import type { BodyOf } from '../../../sdk/src/transport/request.ts'
 import { replacePrivateFile } from '../../system/files/replace-file.ts'
 import { decodeText } from '../../formats/text.ts'
 import { clusterFlags, type AgentApi } from '../agent-api.ts'
@@ -65,12 +66,15 @@ export const login = agentCommand({
   },
 })
 
-async function logInWithFile(api: AgentApi, login: object, file: string | undefined): Promise<string> {
+async function logInWithFile(
+  api: AgentApi,
+  login: Omit<BodyOf<'POST /v1/acl/login'>, 'BearerToken'>,
+  file: string | undefined,
+): Promise<string> {
   if (!file)
     throw new CliError("Missing required '-bearer-token-file' flag; to log in with a browser, add -type=oidc")
-  const body = JSON.stringify({ ...login, BearerToken: readBearerToken(file) })
-  const reply = await api.send('POST', '/v1/acl/login', { body })
-  return api.read<{ readonly SecretID: string }>(reply.body).SecretID
+  const body = { ...login, BearerToken: readBearerToken(file) }
+  return (await api.call('POST /v1/acl/login', { body })).SecretID
 }
 
 async function keep(api: AgentApi, secret: string, sink: string): Promise<void> {
@@ -78,7 +82,7 @@ async function keep(api: AgentApi, secret: string, sink: string): Promise<void> 
     await replacePrivateFile(sink, secret)
   } catch (error) {
     // Log out, because nobody else knows the token, and a restarting job would leak one each time.
-    await api.send('POST', '/v1/acl/logout', { headers: { 'x-consul-token': secret } }).catch(() => {})
+    await api.send('POST /v1/acl/logout', { headers: { 'x-consul-token': secret } }).catch(() => {})
     throw new CliError(`Error writing token to file sink: ${(error as Error).message}`)
   }
 }

@@ -10,6 +10,6 @@ export const logout = agentCommand({
   errorPrefix: 'Error destroying token',
   async run({ args, api }) {
     expectNoArguments({ args })
-    await api.send('POST', '/v1/acl/logout')
+    await api.send('POST /v1/acl/logout')
   },
 })

@@ -1,12 +1,12 @@
-import type { AgentSelf, Check, Override } from '../../../sdk/src/index.ts'
+import type { CatalogOverride, Check } from '../../../sdk/src/gen/api.ts'
 import { agentCommand } from '../command.ts'
-import { clusterFlags, type AgentApi } from '../agent-api.ts'
+import { clusterFlags, observing, type AgentApi } from '../agent-api.ts'
 import { maintenanceCheckId } from '../../domain/check-ids.ts'
 import { defaultNamespace } from '../../domain/namespace.ts'
 import { printable } from '../../formats/printable.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliEnvironment } from '../environment.ts'
-import { overridePath } from './override.ts'
+
 import { otherNamespaces } from '../backup/cluster-services.ts'
 import { namespaceFlags, warnOfPartialNode } from '../namespaces.ts'
 
@@ -53,17 +53,19 @@ export const maint = agentCommand({
       const overrides = node ? [] : await drainingOverrides(api, undefined)
       return cli.print((await list(api, node)) + overrides.map(overrideBlock).join(''))
     }
-    const path = service
-      ? `/v1/agent/service/maintenance/${encodeURIComponent(service)}`
-      : '/v1/agent/maintenance'
-    if (!node) await api.send('PUT', path, { query: { enable: String(enable), reason: reason || undefined } })
+    const query = { enable, reason: reason || undefined }
+    if (!node && service)
+      await api.send('PUT /v1/agent/service/maintenance/{id}', { path: { id: service }, query })
+    else if (!node) await api.send('PUT /v1/agent/maintenance', { query })
     else if (disable) await endOverride(api, node, service)
     else
-      await api.put(overridePath, {
-        Node: node,
-        ServiceID: service,
-        Maintenance: reason || noReason,
-        TTL: ttl,
+      await api.call('PUT /v1/catalog/override', {
+        body: {
+          Node: node,
+          ServiceID: service,
+          Maintenance: reason || noReason,
+          TTL: ttl,
+        },
       })
     const what = service ? 'Service' : 'Node'
     const whom =
@@ -85,13 +87,13 @@ export const maint = agentCommand({
 
 const noReason = 'An operator enabled maintenance mode, and gave no reason.'
 
-interface Drain extends Override {
+interface Drain extends CatalogOverride {
   /** The flags for the namespace in which it can be ended. */
   readonly scope: readonly string[]
 }
 
 /** Outside `default`, one record may have both its own drain and that of its host. */
-function drainsIn(api: AgentApi, record: Override): readonly Drain[] {
+function drainsIn(api: AgentApi, record: CatalogOverride): readonly Drain[] {
   return [
     { ...record, scope: namespaceFlags(api) },
     { ...record, Maintenance: record.HostMaintenance ?? '', scope: [`-namespace=${defaultNamespace}`] },
@@ -105,7 +107,7 @@ function drainsIn(api: AgentApi, record: Override): readonly Drain[] {
 async function drainingOverrides(api: AgentApi, service: string | undefined): Promise<readonly Drain[]> {
   try {
     const node = await nodeOf(api, service)
-    const all = await api.observe<readonly Override[]>('/v1/catalog/overrides', { node, stale: true })
+    const all = await api.call('GET /v1/catalog/overrides', { query: { node, stale: true }, ...observing })
     return all
       .filter(({ ServiceID }) => !service || [service, ''].includes(ServiceID))
       .flatMap((each) => drainsIn(api, each))
@@ -125,7 +127,7 @@ async function warnOfOtherDrains(api: AgentApi, cli: CliEnvironment, node: strin
   for (const name of await otherNamespaces(api).catch(unlessFailed('other namespaces'))) {
     const all = await api
       .withNamespace(name)
-      .observe<readonly Override[]>('/v1/catalog/overrides', { node })
+      .call('GET /v1/catalog/overrides', { query: { node }, ...observing })
       .catch(unlessFailed(`namespace ${name}`))
     const drain = all.find(({ ServiceID, Maintenance }) => ServiceID === '' && Maintenance)
     if (!drain) continue
@@ -140,13 +142,13 @@ async function warnOfOtherDrains(api: AgentApi, cli: CliEnvironment, node: strin
 
 /** A server also handles cluster services, which are registered on other nodes. */
 async function nodeOf(api: AgentApi, service: string | undefined): Promise<string> {
-  const { Config } = await api.get<Partial<AgentSelf>>('/v1/agent/self')
+  const { Config } = await api.call('GET /v1/agent/self')
   if (!Config) throw new CliError('The agent did not report its node name')
   const { NodeName } = Config
   if (!service) return NodeName
   const filter = `ServiceID == ${JSON.stringify(service)}`
   return (
-    Object.values(await api.observe<Record<string, Check>>('/v1/agent/checks', { filter }))[0]?.Node ??
+    Object.values(await api.call('GET /v1/agent/checks', { query: { filter }, ...observing }))[0]?.Node ??
     NodeName
   )
 }
@@ -165,14 +167,12 @@ function overrideBlock(drain: Drain): string {
   return `${head}\n  Reason: ${printable(Maintenance)}\n  Set by an override; to end it, run: ${printable(endCommand(drain))}\n\n`
 }
 
-const checksPath = (node: string): string => `/v1/health/node/${encodeURIComponent(node)}`
-
 /** Fails for an unknown name, and if the node's own agent still has maintenance enabled, because traffic would not resume. */
 async function endOverride(api: AgentApi, node: string, service: string | undefined): Promise<void> {
-  const query = { node, 'service-id': service || undefined, part: 'maintenance' }
-  const isRemoved = api.read<boolean>((await api.send('DELETE', overridePath, { query })).body)
+  const query = { node, 'service-id': service || undefined, part: 'maintenance' } as const
+  const isRemoved = await api.call('DELETE /v1/catalog/override', { query })
   const id = maintenanceCheckId(service || undefined)
-  const checks = await api.get<readonly Check[]>(checksPath(node), { registered: true })
+  const checks = await api.call('GET /v1/health/node/{node}', { path: { node }, query: { registered: true } })
   if (checks.some(({ CheckID }) => CheckID === id)) {
     const instance = service ? [...namespaceFlags(api), `-service=${service}`] : []
     const command = `'${['proconsul maint -disable', ...instance].join(' ')}'`
@@ -186,9 +186,7 @@ async function endOverride(api: AgentApi, node: string, service: string | undefi
 }
 
 async function requireKnown(api: AgentApi, node: string, service?: string): Promise<void> {
-  const found = await api.get<{ readonly Services: object } | null>(
-    `/v1/catalog/node/${encodeURIComponent(node)}`,
-  )
+  const found = await api.call('GET /v1/catalog/node/{node}', { path: { node } })
   if (!found) throw new CliError(`Unknown node "${node}"; 'proconsul catalog nodes' lists them`)
   if (service && !Object.hasOwn(found.Services, service))
     throw new CliError(`Unknown service ID "${service}" on "${node}"`)
@@ -201,8 +199,10 @@ async function list(api: AgentApi, node: string | undefined): Promise<string> {
     { ...check, Notes: printable(check.Notes) },
   ]
   const checks = node
-    ? (await api.get<readonly Check[]>(checksPath(node), { consistent: true })).map(remote)
-    : Object.entries(await api.get<Record<string, Check>>('/v1/agent/checks'))
+    ? (await api.call('GET /v1/health/node/{node}', { path: { node }, query: { consistent: true } })).map(
+        remote,
+      )
+    : Object.entries(await api.call('GET /v1/agent/checks'))
   // An empty list would wrongly suggest that a misspelled node is not in maintenance.
   if (node && checks.length === 0) await requireKnown(api, node)
   const blocks = checks.map(([id, { Node, ServiceID, Notes }]) => {

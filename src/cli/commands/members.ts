@@ -1,4 +1,4 @@
-import type { Member } from '../../../sdk/src/index.ts'
+import type { Member } from '../../../sdk/src/gen/api.ts'
 import { compareText } from '../../base/order.ts'
 import { consulReleaseOf } from '../../base/version.ts'
 import { formatAddress } from '../../base/address.ts'
@@ -39,8 +39,8 @@ export const members = agentCommand({
       segment: flags.wan ? undefined : (flags.segment ?? '_all'),
       wan: flags.wan ? 1 : undefined,
       filter: flags.filter,
-    }
-    const all = (await api.get<Member[] | null>('/v1/agent/members', query)) ?? []
+    } as const
+    const all = (await api.call('GET /v1/agent/members', { query })) ?? []
     if (flags.wan && all.length === 0)
       cli.printError('Only servers know the members of other datacenters; query a server with -http-addr.')
     const found = all.filter(({ Status }) => wanted.foundIn(statuses[Status] ?? 'unknown')).sort(serversFirst)

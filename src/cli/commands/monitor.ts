@@ -1,4 +1,5 @@
 import { finished } from 'node:stream/promises'
+import { locate, type QueryOf } from '../../../sdk/src/transport/request.ts'
 import { agentCommand } from '../command.ts'
 import { CliError } from '../cli-error.ts'
 
@@ -15,8 +16,11 @@ export const monitor = agentCommand({
   },
   errorPrefix: 'Error starting monitor',
   async run({ flags, api, cli }) {
-    const query = { loglevel: flags['log-level'], logjson: flags['log-json'] }
-    const { body } = await api.transfer('GET', '/v1/agent/monitor', { query })
+    const query = {
+      loglevel: flags['log-level'] as QueryOf<'GET /v1/agent/monitor'>['loglevel'],
+      logjson: flags['log-json'],
+    }
+    const { body } = await api.transfer(locate('GET /v1/agent/monitor', { query }))
     const ended = finished(body).catch(() => {})
     body.on('data', (chunk: Buffer) => cli.print(chunk))
     if (!(await Promise.race([cli.nextStop(), ended]))) {

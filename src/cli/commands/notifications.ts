@@ -1,11 +1,9 @@
-import type { NotificationStatus, NotificationTrial } from '../../../sdk/src/index.ts'
+import type { NotificationStatus } from '../../../sdk/src/gen/api.ts'
 import { printable } from '../../formats/printable.ts'
 import { clusterFlags } from '../agent-api.ts'
 import { columns } from '../columns.ts'
 import { agentCommand } from '../command.ts'
 import { CliError } from '../cli-error.ts'
-
-const path = '/v1/operator/notifications'
 
 function problemsOf({ Name, Error, Blocked, Warnings, LastSkipped }: NotificationStatus): string {
   const problems = [
@@ -25,7 +23,7 @@ export const notificationsList = agentCommand({
   errorPrefix: 'Error listing the watches',
   async run({ args, api, cli }) {
     if (args.length > 0) throw new CliError(`Unexpected argument "${args[0]}"`)
-    const watches = await api.get<readonly NotificationStatus[]>(path)
+    const watches = await api.call('GET /v1/operator/notifications')
     if (watches.length === 0) return cli.print('The leader has no health_changes watch\n')
     const rows = watches.map((each) => [
       each.Name,
@@ -56,14 +54,13 @@ export const notificationsTest = agentCommand({
   errorPrefix: 'Error sending a test message',
   async run({ args, api, cli }) {
     if (args.length > 1) throw new CliError(`Expected at most one watch name, got ${args.length}`)
-    const { body } = await api.send('POST', `${path}/test`, { query: { name: args[0] } })
-    const trials = api.read<readonly NotificationTrial[]>(body)
+    const trials = await api.call('POST /v1/operator/notifications/test', { query: { name: args[0] } })
     for (const { Name, Receiver, Accepted, Answer } of trials) {
       const outcome = Accepted ? `accepted by ${Receiver}` : 'not delivered'
       cli.print(`${Name}: ${outcome}${Answer && `: ${printable(Answer)}`}\n`)
     }
     // A receiver that works is no proof that the watch will see a failure.
-    const watches = await api.get<readonly NotificationStatus[]>(path)
+    const watches = await api.call('GET /v1/operator/notifications')
     const tried = watches.filter(({ Name }) => trials.some((trial) => trial.Name === Name))
     cli.print(tried.map(problemsOf).join(''))
     return trials.every(({ Accepted }) => Accepted) ? 0 : 2

@@ -24,11 +24,6 @@ interface Arrival {
   tell(text: string): Promise<void>
 }
 
-interface PersonToken {
-  readonly SecretID: string
-  readonly Person?: string
-}
-
 const callbackPath = '/oidc/callback'
 /** How long the servers accept a login's `state` parameter. */
 const waitMinutes = 10
@@ -38,21 +33,17 @@ export async function logInWithBrowser(
   { api, cli }: { readonly api: AgentApi; readonly cli: CliEnvironment },
   { login, address, opensBrowser, keep }: BrowserLogin,
 ): Promise<void> {
-  const post = async <T>(name: string, json: object): Promise<T> =>
-    api.read<T>((await api.send('POST', `/v1/acl/oidc/${name}`, { body: JSON.stringify(json) })).body)
   const server = createServer()
   try {
     const RedirectURI = `http://${await listen(server, address)}${callbackPath}`
     const ClientNonce = randomUUID()
-    const { AuthURL } = await post<{ readonly AuthURL: string }>('auth-url', {
-      ...login,
-      RedirectURI,
-      ClientNonce,
+    const { AuthURL } = await api.call('POST /v1/acl/oidc/auth-url', {
+      body: { ...login, RedirectURI, ClientNonce },
     })
     const arrival = await arrivalFrom(webUrl(AuthURL), { server, cli, opensBrowser })
     try {
       const callback = { AuthMethod: login.AuthMethod, ClientNonce, ...grantIn(arrival.parameters) }
-      const { SecretID, Person } = await post<PersonToken>('callback', callback)
+      const { SecretID, Person } = await api.call('POST /v1/acl/oidc/callback', { body: callback })
       await keep(SecretID)
       const success = Person ? `You are logged in as ${Person}.` : 'You are logged in.'
       cli.printError(success)
@@ -142,7 +133,7 @@ async function openBrowser(url: string, cli: CliEnvironment): Promise<boolean> {
   return (await cli.startProgram({ command, args, environment: {}, withInput: false }).ended) === undefined
 }
 
-function grantIn(parameters: URLSearchParams): object {
+function grantIn(parameters: URLSearchParams): { State: string; Code: string; Iss?: string } {
   const [error, description, issuer] = ['error', 'error_description', 'iss'].map((name) =>
     parameters.get(name),
   )
@@ -153,5 +144,9 @@ function grantIn(parameters: URLSearchParams): object {
       .replaceAll(/\p{Cc}+/gu, ' ')
     throw new CliError(`Error logging in: the identity provider responded with ${reason}`)
   }
-  return { State: parameters.get('state'), Code: parameters.get('code'), ...(issuer && { Iss: issuer }) }
+  return {
+    State: parameters.get('state') ?? '',
+    Code: parameters.get('code') ?? '',
+    ...(issuer && { Iss: issuer }),
+  }
 }

@@ -1,4 +1,5 @@
-import type { CatalogService, Override } from '../../../sdk/src/index.ts'
+import type { CatalogOverride, CatalogService, OverrideChange } from '../../../sdk/src/gen/api.ts'
+import type { QueryOf, Sent } from '../../../sdk/src/transport/request.ts'
 import type { AgentApi } from '../agent-api.ts'
 import { clusterFlags } from '../agent-api.ts'
 import { columns } from '../columns.ts'
@@ -64,11 +65,8 @@ export const servicesOverride = agentCommand({
     }
     if (!change) return cli.print(await remove(api, flags))
     const targets = await targetsOf(api, flags)
-    const put = (what: object): Promise<unknown> =>
-      api.put(
-        overridePath,
-        targets.map((target) => ({ ...target, ...what })),
-      )
+    const put = (what: Change): Promise<unknown> =>
+      api.call('PUT /v1/catalog/override', { body: targets.map((target) => ({ ...target, ...what })) })
     await put(change).catch((error: unknown) => {
       if (!refusesWithTag(error)) throw error
       return put({ ...change, WithTag: undefined })
@@ -81,8 +79,6 @@ export const servicesOverride = agentCommand({
   },
 })
 
-export const overridePath = '/v1/catalog/override'
-
 /** Whether the flags mean every instance with the tag, including those that register later. */
 const isSelector = (flags: Flags): boolean =>
   !!flags['with-tag'] && flags.node === undefined && flags.id === undefined
@@ -91,7 +87,9 @@ const isSelector = (flags: Flags): boolean =>
 const refusesWithTag = (error: unknown): boolean => String(error).includes('unknown field "WithTag"')
 
 /** Undefined if the flags set nothing. */
-function changeOf(flags: Flags): object | undefined {
+type Change = Omit<Sent<OverrideChange>, 'Node'>
+
+function changeOf(flags: Flags): Change | undefined {
   const { weight, 'warning-weight': warning, tag, meta, maintenance, reason, ttl } = flags
   if (warning !== undefined && weight === undefined) throw new CliError('-warning-weight requires -weight')
   if ([weight, tag, meta, maintenance].every((value) => value === undefined)) {
@@ -110,7 +108,6 @@ function changeOf(flags: Flags): object | undefined {
 }
 
 type Target = Pick<CatalogService, 'Node' | 'ServiceID'>
-type Listed = Target & { readonly PeerName?: string }
 
 async function targetsOf(api: AgentApi, flags: Flags): Promise<readonly Target[]> {
   const found = await instancesOf(api, flags)
@@ -123,7 +120,7 @@ async function targetsOf(api: AgentApi, flags: Flags): Promise<readonly Target[]
 async function instancesOf(api: AgentApi, flags: Flags): Promise<readonly Target[]> {
   const { node, id = '', name, 'with-tag': tag } = flags
   if (!name) return [{ Node: node ?? '', ServiceID: id }]
-  const all = await api.get<readonly Listed[]>(`/v1/catalog/service/${encodeURIComponent(name)}`, { tag })
+  const all = await api.call('GET /v1/catalog/service/{service}', { path: { service: name }, query: { tag } })
   // The override would be stored for a local node that has the name of the peer's.
   const peer = all.find(({ PeerName }) => PeerName)?.PeerName
   if (peer)
@@ -151,26 +148,27 @@ async function remove(api: AgentApi, flags: Flags): Promise<string> {
       : [...(await ofTag()), ...(removesSelector ? [{ 'with-tag': flags['with-tag'], part: 'weights' }] : [])]
   let isRemoved = false
   for (const selection of selections) {
-    const { body } = await api.send('DELETE', overridePath, {
-      query: { service: flags.name, part, ...selection },
-    })
-    if (api.read<boolean>(body)) isRemoved = true
+    // The agent validates the parts.
+    const query = { service: flags.name, part, ...selection } as QueryOf<'DELETE /v1/catalog/override'>
+    if (await api.call('DELETE /v1/catalog/override', { query })) isRemoved = true
   }
   return isRemoved ? 'Removed\n' : 'There was no such override\n'
 }
 
 /** A leader of 0.11.0 has none. It ignores `?with-tag`, and would remove the weights of the whole service. */
 async function hasWeightsByTag(api: AgentApi, { name }: Flags): Promise<boolean> {
-  const all = await api.get<readonly Override[]>(`${overridePath}s`, { service: name })
+  const all = await api.call('GET /v1/catalog/overrides', { query: { service: name } })
   return all.some(({ WithTag, Origins }) => WithTag ?? Origins.Weights?.WithTag)
 }
 
 async function list(api: AgentApi, { node, id, name, 'with-tag': tag }: Flags): Promise<string> {
   if (tag !== undefined) throw new CliError('-with-tag requires a change or -remove')
-  const all = await api.get<readonly Override[]>(`${overridePath}s`, {
-    node,
-    service: name,
-    'service-id': id,
+  const all = await api.call('GET /v1/catalog/overrides', {
+    query: {
+      node,
+      service: name,
+      'service-id': id,
+    },
   })
   if (all.length === 0) return 'No overrides\n'
   const seconds = (time = '-'): string => time.replace(/\.\d+Z$/, 'Z')
@@ -193,7 +191,7 @@ async function list(api: AgentApi, { node, id, name, 'with-tag': tag }: Flags): 
   return columns([['Node', 'ID', 'Service', 'Override', 'Set by', 'Set at', 'Expires', 'Reason'], ...rows])
 }
 
-function partText({ Weights, Tags = [], Meta = {} }: Override, part: string): string {
+function partText({ Weights, Tags = [], Meta = {} }: CatalogOverride, part: string): string {
   if (part === 'Weights') return `weight ${Weights?.Passing} (warning ${Weights?.Warning})`
   if (part === 'Tags') return `tags ${Tags.join(',')}`
   const pairs = Object.entries(Meta).map((pair) => pair.join('='))

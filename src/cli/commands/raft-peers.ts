@@ -22,7 +22,7 @@ export const removePeer = agentCommand({
       throw new CliError('Error removing peer: an address or id is required for the peer to remove')
     }
     if (id && address) throw new CliError('Error removing peer: use either the address or the ID, not both')
-    await api.send('DELETE', '/v1/operator/raft/peer', { query: { id, address } })
+    await api.send('DELETE /v1/operator/raft/peer', { query: { id, address } })
     cli.print(id ? `Removed peer with id "${id}"\n` : `Removed peer with address "${address}"\n`)
   },
 })
@@ -37,7 +37,7 @@ export const transferLeader = agentCommand({
   flags: { id: { kind: 'text', value: 'ID', help: 'ID of the new leader' }, datacenter },
   errorPrefix: 'Error transferring leadership',
   async run({ flags: { id }, api, cli }) {
-    await api.send('POST', '/v1/operator/raft/transfer-leader', { query: { id } })
+    await api.send('POST /v1/operator/raft/transfer-leader', { query: { id } })
     cli.print('Success\n')
   },
 })

@@ -7,7 +7,7 @@ export const reload = agentCommand({
   flags: {},
   errorPrefix: 'Error reloading',
   async run({ api, cli }) {
-    await api.send('PUT', '/v1/agent/reload')
+    await api.send('PUT /v1/agent/reload')
     cli.print('Configuration reload triggered\n')
   },
 })

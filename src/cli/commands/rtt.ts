@@ -1,13 +1,8 @@
-import type { AgentSelf, NodeCoordinate } from '../../../sdk/src/index.ts'
+import type { NodeCoordinate } from '../../../sdk/src/gen/api.ts'
 import { roundTripMs } from '../../domain/coordinate.ts'
 import type { AgentApi } from '../agent-api.ts'
 import { agentCommand } from '../command.ts'
 import { CliError } from '../cli-error.ts'
-
-interface Datacenter {
-  readonly Datacenter: string
-  readonly Coordinates: readonly NodeCoordinate[]
-}
 
 export const rtt = agentCommand({
   purpose: 'Estimates the round-trip time between two nodes.',
@@ -41,12 +36,12 @@ export const rtt = agentCommand({
 type Coordinates = ReadonlyMap<string, NodeCoordinate['Coord']>
 
 async function nodeCoordinates(api: AgentApi): Promise<Coordinates> {
-  const rows = await api.get<readonly NodeCoordinate[]>('/v1/coordinate/nodes')
+  const rows = await api.call('GET /v1/coordinate/nodes')
   return new Map(rows.map(({ Node, Coord }) => [Node.toLowerCase(), Coord]))
 }
 
 async function serverCoordinates(api: AgentApi): Promise<Coordinates> {
-  const datacenters = await api.get<readonly Datacenter[]>('/v1/coordinate/datacenters')
+  const datacenters = await api.call('GET /v1/coordinate/datacenters')
   return new Map(
     datacenters.flatMap(({ Datacenter, Coordinates }) =>
       Coordinates.map(({ Node, Coord }) => [`${Node}.${Datacenter}`.toLowerCase(), Coord]),
@@ -55,6 +50,6 @@ async function serverCoordinates(api: AgentApi): Promise<Coordinates> {
 }
 
 async function ownName(api: AgentApi, inWan: boolean): Promise<string> {
-  const { Config } = await api.get<AgentSelf>('/v1/agent/self')
+  const { Config } = await api.call('GET /v1/agent/self')
   return inWan ? `${Config.NodeName}.${Config.Datacenter}` : Config.NodeName
 }

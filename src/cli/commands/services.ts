@@ -1,3 +1,4 @@
+import type { ServiceRegistration } from '../../../sdk/src/gen/api.ts'
 import { spellingOf, type Block } from '../../config/values.ts'
 import { parseAddress } from '../../base/address.ts'
 import { exactText } from '../../formats/exact-json.ts'
@@ -79,7 +80,7 @@ export const servicesRegister = agentCommand({
     }
     for (const { service, from, api: target } of services) {
       const response = await target
-        .send('PUT', '/v1/agent/service/register', { body: exactText(service) })
+        .send('PUT /v1/agent/service/register', { body: service as ServiceRegistration })
         .catch((error: unknown) => {
           throw error instanceof CliError ? new CliError(from + error.message) : error
         })
@@ -107,7 +108,7 @@ export const servicesDeregister = agentCommand({
     const services = flags.id ? [{ service: { id: flags.id }, api }] : await servicesIn(args, api, cli)
     for (const { service, api: target } of services) {
       const id = fieldOf(service, 'id') || fieldOf(service, 'name') || fieldOf(service, 'service')
-      await target.send('PUT', `/v1/agent/service/deregister/${encodeURIComponent(String(id))}`)
+      await target.send('PUT /v1/agent/service/deregister/{id}', { path: { id: String(id) } })
       cli.print(`Deregistered service${inNamespace(target)}: ${String(id)}\n`)
     }
   },

@@ -1,12 +1,10 @@
-import type { Silence } from '../../../sdk/src/index.ts'
+import type { Silence } from '../../../sdk/src/gen/api.ts'
 import { clusterFlags } from '../agent-api.ts'
 import { columns } from '../columns.ts'
 import { agentCommand } from '../command.ts'
 import { CliError } from '../cli-error.ts'
 import { inNamespace, warnOfPartialNode } from '../namespaces.ts'
-import { putAndWarn } from '../warnings.ts'
-
-const path = '/v1/health/silence'
+import { callAndWarn } from '../warnings.ts'
 
 export const notificationsSilence = agentCommand({
   purpose: 'Silences new notifications for a service, node or peer; without a change, lists the silences.',
@@ -30,21 +28,23 @@ export const notificationsSilence = agentCommand({
     if (args.length > 0) throw new CliError(`Unexpected argument "${args[0]}"; give -service, -node or -peer`)
     const query = { service, node, peering: peer }
     const isSetting = ttl !== undefined || reason !== undefined
-    if (!isSetting && !remove) return cli.print(table(await api.get<readonly Silence[]>(`${path}s`, query)))
+    if (!isSetting && !remove) return cli.print(table(await api.call('GET /v1/health/silences', { query })))
     const [subject, second] = Object.entries({ service, node, peer }).filter(([, name]) => name)
     if (!subject || second) throw new CliError('Give either -service, -node or -peer')
     if (isSetting && remove) throw new CliError('Either give -ttl and -reason, or -remove')
     if (remove) {
-      const { body } = await api.send('DELETE', path, { query })
-      return cli.print(api.read<boolean>(body) ? 'Removed\n' : 'There was no such silence\n')
+      const { json } = await api.send('DELETE /v1/health/silence', { query })
+      return cli.print(json() ? 'Removed\n' : 'There was no such silence\n')
     }
     if (!ttl || !reason) throw new CliError('A silence needs -ttl and -reason')
-    await putAndWarn({ api, cli }, path, {
-      Service: service,
-      Node: node,
-      Peer: peer,
-      Reason: reason,
-      TTL: ttl,
+    await callAndWarn({ api, cli }, 'PUT /v1/health/silence', {
+      body: {
+        Service: service,
+        Node: node,
+        Peer: peer,
+        Reason: reason,
+        TTL: ttl,
+      },
     })
     cli.print(`Silenced ${subject.join(' ')}${inNamespace(api)} for ${ttl}\n`)
     if (node) warnOfPartialNode(api, cli)

@@ -66,7 +66,7 @@ async function runForever({ plan, intervalMs, flags, cli }: Schedule): Promise<v
   if (maxFailures < 0) throw new CliError(`-max-failures=${maxFailures}: expected 0 or more`)
   if (flags.datacenter) throw new CliError('-datacenter: only possible with -interval=0')
   // Needs no permission, and shows whether an agent responds. After a boot, it may still be looking for a server, and return 500.
-  await plan.api.send('GET', '/v1/status/leader', { accept: 500 })
+  await plan.api.send('GET /v1/status/leader', { accept: 500 })
   // A backup covers all namespaces. With a lock in each, several instances would be active at once.
   const { api, notServed } = stayInDefault(await pinnedToDefault(plan.api))
   const status = newStatus(intervalMs)

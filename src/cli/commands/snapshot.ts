@@ -4,7 +4,8 @@ import { format, parse } from 'node:path'
 import { Readable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
 import { pipeline } from 'node:stream/promises'
-import type { AgentSelf } from '../../../sdk/src/index.ts'
+import type { AgentSelf } from '../../../sdk/src/gen/api.ts'
+import { locate, type QueryOf } from '../../../sdk/src/transport/request.ts'
 import { countsInWords, formatLosses } from '../../archive/consul-state.ts'
 import type { Omission } from '../../archive/consul-state.ts'
 import { openArchive, type ArchiveMeta } from '../../archive/read-archive.ts'
@@ -53,9 +54,11 @@ export const save = agentCommand({
     const unverified = `${file}.unverified`
     try {
       const { format, 'consul-version': version } = flags
-      const { body } = await api.transfer('GET', '/v1/snapshot', {
-        query: { format, 'consul-version': version },
-      })
+      const { body } = await api.transfer(
+        locate('GET /v1/snapshot', {
+          query: { format: format as QueryOf<'GET /v1/snapshot'>['format'], 'consul-version': version },
+        }),
+      )
       try {
         system.files.preparePrivateFile(unverified)
         await pipeline(body, createWriteStream(unverified, { flush: true, mode: 0o600 }))
@@ -150,10 +153,7 @@ async function contentOfPipe(file: string): Promise<Buffer | undefined> {
 async function send(archive: () => Promise<Readable>, api: AgentApi, force = false): Promise<void> {
   for (let attemptsLeft = attemptsMax - 1; ; attemptsLeft--) {
     try {
-      const { body } = await api.transfer('PUT', '/v1/snapshot', {
-        query: { force },
-        body: await archive(),
-      })
+      const { body } = await api.transfer(locate('PUT /v1/snapshot', { query: { force } }), await archive())
       body.resume()
       return
     } catch (error) {
@@ -228,7 +228,7 @@ async function nameWith(wanted: string | undefined, file: string, api: AgentApi)
       `-append-filename: unknown value ${unknown}; expected ${Object.keys(facts).join(', ')}`,
     )
   }
-  const self = await api.get<AgentSelf>('/v1/agent/self')
+  const self = await api.call('GET /v1/agent/self')
   const { dir, name, ext } = parse(file)
   return format({ dir, ext, name: [name, ...names.map((fact) => facts[fact]?.(self))].join('-') })
 }

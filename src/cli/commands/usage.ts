@@ -1,17 +1,11 @@
+import type { ResponseOf } from '../../../sdk/src/transport/request.ts'
 import { compareKeys } from '../../base/order.ts'
 import { clusterFlags } from '../agent-api.ts'
 import { columns } from '../columns.ts'
 import { agentCommand } from '../command.ts'
 import { CliError } from '../cli-error.ts'
 
-interface Counts {
-  readonly Services: number
-  readonly ServiceInstances: number
-  readonly ConnectServiceInstances: Readonly<Record<string, number>>
-  readonly BillableServiceInstances: number
-  readonly Nodes: number
-}
-
+type Counts = ResponseOf<'GET /v1/operator/usage'>['Usage'][string]
 type Row = readonly (string | number)[]
 
 export const usageInstances = agentCommand({
@@ -33,10 +27,7 @@ export const usageInstances = agentCommand({
       throw new CliError('Cannot specify both -billable and -connect flags')
     }
     const isGlobal = flags['all-datacenters'] === true
-    const { Usage } = await api.get<{ readonly Usage: Readonly<Record<string, Counts>> }>(
-      '/v1/operator/usage',
-      { global: isGlobal },
-    )
+    const { Usage } = await api.call('GET /v1/operator/usage', { query: { global: isGlobal } })
     const counts = Object.entries(Usage).toSorted(compareKeys)
     if (!flags.connect) cli.print(billable(counts, isGlobal) + nodes(counts))
     if (!flags.billable) cli.print(mesh(counts, isGlobal))

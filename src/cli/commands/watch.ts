@@ -74,8 +74,8 @@ export const watch = agentCommand({
  */
 async function expectAgent(api: AgentApi): Promise<void> {
   const options = api.token === undefined ? {} : { accept: 403 }
-  const { status, body } = await api.send('GET', '/v1/agent/self', options)
-  if (status === 200) api.read(body)
+  const { status, body, json } = await api.send('GET /v1/agent/self', options)
+  if (status === 200) json()
   // Consul sends no error codes.
   else if (!body.includes('Permission denied'))
     throw new CliError(
@@ -158,7 +158,7 @@ class Handlers {
 async function ask(api: AgentApi, { path, query: text }: ApiRequest, signal: AbortSignal): Promise<ApiReply> {
   const parameters = new URLSearchParams(text)
   const query = Object.fromEntries([...parameters.keys()].map((name) => [name, parameters.getAll(name)]))
-  const { status, headers, body } = await api.send('GET', path, { query, accept: 404, signal })
+  const { status, headers, body } = await api.sendTo({ method: 'GET', path, query, accept: 404, signal })
   const positions = ['X-Consul-Index', 'X-Consul-Contenthash'].flatMap((name): [string, string][] => {
     const value = headers[name.toLowerCase()]
     return typeof value === 'string' ? [[name, value]] : []

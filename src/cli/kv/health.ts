@@ -1,6 +1,7 @@
 /** Watches the services that a change may break. */
 import { performance } from 'node:perf_hooks'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { locate } from '../../../sdk/src/transport/request.ts'
 import { counted } from '../../base/counted.ts'
 import { formatDurationMs, parseDurationMs } from '../../base/duration.ts'
 import { printable } from '../../formats/printable.ts'
@@ -25,13 +26,14 @@ export interface WantedService {
 
 /** `consistent` keeps an agent from answering out of its cache. */
 export async function instancesOf(service: string, send: Sender): Promise<InstanceJson[]> {
-  const path = `/v1/health/service/${encodeURIComponent(service)}`
-  const reply = await send({ method: 'GET', path, query: { consistent: true } })
+  const reply = await send(
+    locate('GET /v1/health/service/{service}', { path: { service }, query: { consistent: true } }),
+  )
   if (reply.isFiltered)
     throw refusal(
       `ACLs hide instances of ${service}; -verify needs service:read and node:read for all of them`,
     )
-  const instances = rowsOf<InstanceJson>(reply)
+  const instances = rowsOf(reply)
   // A peer's instances read other keys, so they would stay healthy whatever the change breaks.
   const peer = instances.find(({ Service }) => Service?.PeerName)?.Service?.PeerName
   if (peer)

@@ -1,4 +1,5 @@
 /** Finds values that servers refuse, before their syntax is checked: 8 MB of YAML take 16 seconds and 800 MB to parse. */
+import { locate } from '../../../sdk/src/transport/request.ts'
 import { tryOut } from '../../key-plan/apply.ts'
 import type { Edit } from '../../key-plan/plan.ts'
 import type { AgentApi } from '../agent-api.ts'
@@ -33,7 +34,7 @@ export async function withoutOversized(
 
 /** A review cannot try a write, because its token may only read. Rejects without `agent:read`. */
 async function valueBytesMax(api: AgentApi): Promise<number> {
-  const { text } = await request(api, { method: 'GET', path: '/v1/agent/self' })
+  const { text } = await request(api, locate('GET /v1/agent/self'))
   return (
     (JSON.parse(text) as { DebugConfig: { KVMaxValueSize?: number } }).DebugConfig.KVMaxValueSize ?? Infinity
   )

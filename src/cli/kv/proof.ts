@@ -1,6 +1,6 @@
 /** Health proves something about a change only if the healthy instances have read it. This finds what is missing. */
+import { locate } from '../../../sdk/src/transport/request.ts'
 import { counted } from '../../base/counted.ts'
-import { keyPath } from '../../domain/key-path.ts'
 import { deliveryOf, type Delivery, type Reader } from '../../key-plan/delivery.ts'
 import { instancesOf } from './health.ts'
 import { refusal } from './report.ts'
@@ -41,8 +41,9 @@ export async function askForReaders(
   services: readonly string[],
   send: Sender,
 ): Promise<Reply & { readonly readers: Reader[] }> {
-  const path = `/v1/catalog/key-consumers/${keyPath(key)}`
-  const reply = await send({ method: 'GET', path, query: { 'nodes-of': services } })
+  const reply = await send(
+    locate('GET /v1/catalog/key-consumers/{key}', { path: { key }, query: { 'nodes-of': services } }),
+  )
   if (reply.status !== 404) return { ...reply, readers: rowsOf(reply) }
   throw refusal(
     'This cluster does not list the consumers of keys, which -verify needs and Consul lacks; sync without -verify',

@@ -1,13 +1,12 @@
 /** The requests of the commands for configuration. Each has a limit in time and size. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { keyPath } from '../../domain/key-path.ts'
+import { locate, type Located, type QueryOf } from '../../../sdk/src/transport/request.ts'
+import type { KeyChangeSet } from '../../../sdk/src/gen/api.ts'
 import { parseExact } from '../../formats/exact-json.ts'
 import type { KeyReply, KeyRequest, Send } from '../../key-plan/apply.ts'
-import { storedKeyOf, type KeyJson, type StoredKey } from '../../key-plan/content.ts'
+import { storedKeyOf, type StoredKey } from '../../key-plan/content.ts'
 import { countsAsAnonymous, mayHideSilently } from '../../key-plan/hidden.ts'
-import type { RecordedChange } from '../../key-plan/revert.ts'
-import { observerHeader } from '../../ports/route.ts'
-import type { AgentApi, Query } from '../agent-api.ts'
+import { observing, type AgentApi } from '../agent-api.ts'
 import { CliError } from '../cli-error.ts'
 import { isMarkedFiltered } from '../keys.ts'
 import { checkSize, sideBytesMax, tooLarge } from './limits.ts'
@@ -15,7 +14,7 @@ import { refusal } from './report.ts'
 
 const requestMsMax = 120_000
 
-export interface Reply extends KeyReply {
+export interface Reply<Json = unknown> extends KeyReply, Pick<Located<Json>, 'response'> {
   readonly isFiltered: boolean
   /** Some agents have not reported all their consumers. */
   readonly isIncomplete: boolean
@@ -33,20 +32,20 @@ interface Bounds {
 const namesIn = (header: string | string[] | undefined): string[] | undefined =>
   header?.toString().split(',').filter(Boolean).map(decodeURIComponent)
 
-export async function request(
+export async function request<Json>(
   api: AgentApi,
-  { method, path, ...rest }: KeyRequest,
+  wanted: KeyRequest<Json>,
   { timeoutMs = requestMsMax, stop, bytesMax = sideBytesMax }: Bounds = {},
-): Promise<Reply> {
+): Promise<Reply<Json>> {
   const timeout = AbortSignal.timeout(timeoutMs)
   const signal = stop ? AbortSignal.any([stop, timeout]) : timeout
   try {
     // Without the header, the command would count as a consumer of its own change.
-    const response = await api.open(method, path, { ...rest, signal, headers: { [observerHeader]: '1' } })
+    const response = await api.open({ ...wanted, signal, ...observing })
     const chunks: Buffer[] = []
     let bytes = 0
     for await (const chunk of response.body as AsyncIterable<Buffer>) {
-      if ((bytes += chunk.length) > 1.5 * bytesMax) throw tooLarge(`The reply to ${path}`, bytesMax)
+      if ((bytes += chunk.length) > 1.5 * bytesMax) throw tooLarge(`The reply to ${wanted.path}`, bytesMax)
       chunks.push(chunk)
     }
     const index = Number(response.headers['x-consul-index']) || undefined
@@ -68,7 +67,7 @@ export async function request(
 }
 
 /** The list in a reply with status 200. */
-export function rowsOf<T>({ status, text }: Reply): T[] {
+export function rowsOf<T>({ status, text }: Reply<T[]>): T[] {
   if (status !== 200) throw refusal(`Unexpected response code: ${status} (${text.trim().slice(0, 300)})`)
   try {
     const rows = parseExact(text)
@@ -79,7 +78,7 @@ export function rowsOf<T>({ status, text }: Reply): T[] {
   throw refusal('The reply is not that of an agent; check -http-addr')
 }
 
-export type Sender = (wanted: KeyRequest) => Promise<Reply>
+export type Sender = <Json>(wanted: KeyRequest<Json>) => Promise<Reply<Json>>
 
 const retryDelaysMs = [250, 1_000, 3_000]
 
@@ -108,11 +107,10 @@ export async function listKeys(
   query: { readonly consistent?: true; readonly dc?: string },
   bytesMax = sideBytesMax,
 ): Promise<Listing> {
-  const path = `/v1/kv/${keyPath(prefix)}`
-  const reply = await request(api, { method: 'GET', path, query: { recurse: true, ...query } }, { bytesMax })
+  const wanted = locate('GET /v1/kv/{key}', { path: { key: prefix }, query: { recurse: true, ...query } })
+  const reply = await request(api, wanted, { bytesMax })
   // Status 404 without an index comes from some other program.
-  const keys =
-    reply.status === 404 && reply.index !== undefined ? [] : rowsOf<KeyJson>(reply).map(storedKeyOf)
+  const keys = reply.status === 404 && reply.index !== undefined ? [] : rowsOf(reply).map(storedKeyOf)
   const bytes = keys.reduce((sum, { key, value }) => sum + key.length + value.length, 0)
   checkSize(`The prefix ${prefix || '/'}`, keys.length, bytes, bytesMax)
   return { keys, isFiltered: reply.isFiltered || (await mayHideKeys(api, prefix, query.dc)) }
@@ -137,21 +135,17 @@ function cannotTell({ message }: Error): never {
   throw refusal(`Cannot tell whether ACLs hide keys: ${reasonOf(message)}; try again`)
 }
 
-export interface ListedChange extends RecordedChange {
-  readonly Time: string
-  readonly Author?: { readonly AccessorID: string; readonly Description: string }
-  readonly Keys: readonly (RecordedChange['Keys'][number] & {
-    readonly Kind: 'created' | 'changed' | 'deleted'
-  })[]
-}
-
-export async function listChanges(api: AgentApi, prefix: string, query: Query): Promise<ListedChange[]> {
-  const path = `/v1/kv-changes/${keyPath(prefix)}`
-  const reply = await request(api, { method: 'GET', path, query }, { timeoutMs: 30_000 })
+export async function listChanges(
+  api: AgentApi,
+  prefix: string,
+  query: QueryOf<'GET /v1/kv-changes/{key}'>,
+): Promise<KeyChangeSet[]> {
+  const wanted = locate('GET /v1/kv-changes/{key}', { path: { key: prefix }, query })
+  const reply = await request(api, wanted, { timeoutMs: 30_000 })
   return changesIn(reply, 'to go back, sync the earlier files')
 }
 
-export function changesIn(reply: Reply, remedy: string): ListedChange[] {
+export function changesIn(reply: Reply<KeyChangeSet[]>, remedy: string): KeyChangeSet[] {
   if (reply.status !== 404) return rowsOf(reply)
   throw refusal(`This agent does not list changes, so it probably runs Consul; ${remedy}`)
 }

@@ -143,8 +143,8 @@ function sourceApi({ flags: { 'source-namespace': name }, api }: SourceCall): Ag
 
 async function targetDatacenter({ flags, api }: SourceCall): Promise<string> {
   if (flags.datacenter) return flags.datacenter
-  const { status, body } = await api.send('GET', '/v1/agent/self', { accept: 403 })
+  const { status, json } = await api.send('GET /v1/agent/self', { accept: 403 })
   if (status === 403)
     throw refusal("The token may not read the agent's datacenter; name the target's with -datacenter")
-  return api.read<{ Config: { Datacenter: string } }>(body).Config.Datacenter
+  return json().Config.Datacenter
 }

@@ -1,6 +1,6 @@
 /** Reads the earlier values below a prefix, including those of deleted keys. */
-import { keyPath } from '../../domain/key-path.ts'
-import { contentOf, type KeyJson } from '../../key-plan/content.ts'
+import { locate } from '../../../sdk/src/transport/request.ts'
+import { contentOf } from '../../key-plan/content.ts'
 import type { AgentApi } from '../agent-api.ts'
 import type { KeyCall } from './report.ts'
 import { changesIn, listChanges, request, rowsOf } from './requests.ts'
@@ -20,11 +20,10 @@ export async function* earlierValues(
   prefix: string,
   existing: readonly string[],
 ): AsyncGenerator<EarlierValue> {
-  const reply = await request(api, {
-    method: 'GET',
-    path: `/v1/kv-changes/${keyPath(prefix)}`,
-    query: { limit: changesMax },
-  })
+  const reply = await request(
+    api,
+    locate('GET /v1/kv-changes/{key}', { path: { key: prefix }, query: { limit: changesMax } }),
+  )
   const isDenied = reply.status === 403
   const changes = isDenied ? [] : changesIn(reply, 'search without -history')
   for (const { Index, Keys } of changes)
@@ -48,12 +47,8 @@ async function* replacedIn(api: AgentApi, prefix: string, change: number): Async
 }
 
 async function historyOf(api: AgentApi, key: string): Promise<EarlierValue[]> {
-  const reply = await request(api, {
-    method: 'GET',
-    path: `/v1/kv/${keyPath(key)}`,
-    query: { history: true },
-  })
-  const newestFirst = reply.status === 404 ? [] : rowsOf<Omit<KeyJson, 'Key'>>(reply)
+  const reply = await request(api, locate('GET /v1/kv/{key}?history', { path: { key } }))
+  const newestFirst = reply.status === 404 ? [] : rowsOf(reply)
   return newestFirst.flatMap(({ ModifyIndex: replacedBy }, at) => {
     const earlier = newestFirst[at + 1]
     return earlier ? { key, value: contentOf(earlier).value, replacedBy } : []

@@ -19,19 +19,19 @@ export class HeldSession {
   static async create(api: AgentApi, wish: SessionOptions): Promise<HeldSession> {
     const beganMs = performance.now()
     const { name, node, behavior, ttlMs, lockDelayMs, leaseMs } = wish
-    const { body } = await api.send('PUT', '/v1/session/create', {
-      body: JSON.stringify({
+    const { ID: id } = await api.call('PUT /v1/session/create', {
+      body: {
         Name: name,
         ...(node !== undefined && { Node: node }),
         Behavior: behavior,
         TTL: formatDurationMs(ttlMs),
         LockDelay: formatDurationMs(lockDelayMs),
-      }),
+      },
     })
-    const { ID: id } = api.read<{ ID: string }>(body)
+
     const session = new HeldSession(api, id)
     const renew = async (signal: AbortSignal): Promise<boolean> =>
-      (await api.send('PUT', `/v1/session/renew/${id}`, { accept: 404, signal })).status === 200
+      (await api.send('PUT /v1/session/renew/{id}', { path: { id }, accept: 404, signal })).status === 200
     void keepLease({ leaseMs, beganMs, renew }, session.#unwanted.signal).then(
       (reason) => reason && session.#lost.abort(),
     )
@@ -50,6 +50,6 @@ export class HeldSession {
 
   async end(): Promise<void> {
     this.#unwanted.abort()
-    await this.#api.send('PUT', `/v1/session/destroy/${this.id}`)
+    await this.#api.send('PUT /v1/session/destroy/{id}', { path: { id: this.id } })
   }
 }

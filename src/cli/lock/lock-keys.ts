@@ -1,4 +1,4 @@
-import { keyPath } from '../../domain/key-path.ts'
+import type { QueryOf } from '../../../sdk/src/transport/request.ts'
 import type { AgentApi } from '../agent-api.ts'
 
 export interface LockKey {
@@ -9,8 +9,6 @@ export interface LockKey {
   readonly Session?: string
   readonly ModifyIndex: number
 }
-
-type Pair = Omit<LockKey, 'Flags'> & { readonly Flags: number | bigint }
 
 export interface LockState {
   readonly keys: readonly LockKey[]
@@ -36,25 +34,26 @@ export class LockKeys {
   }
 
   async read(key: string, { index, recurse = false, signal }: ReadOptions = {}): Promise<LockState> {
-    const { status, body, headers } = await this.#api.send('GET', `/v1/kv/${keyPath(key)}`, {
+    const { status, json, headers } = await this.#api.send('GET /v1/kv/{key}', {
+      path: { key },
       query: { ...newest, recurse, index, wait: index === undefined ? undefined : '60s' },
       accept: 404,
       ...(signal && { signal }),
     })
-    const pairs = status === 404 ? [] : this.#api.read<readonly Pair[]>(body)
+    const pairs = status === 404 ? [] : json()
     const keys = pairs.map((pair) => ({ ...pair, Flags: String(pair.Flags) }))
     return { keys, index: Number(headers['x-consul-index']) }
   }
 
   /** False if the key has changed, or another session holds the lock. */
-  async write(key: string, query: Record<string, string | number>, body = ''): Promise<boolean> {
-    const reply = await this.#api.send('PUT', `/v1/kv/${keyPath(key)}`, { query, body })
+  async write(key: string, query: QueryOf<'PUT /v1/kv/{key}'>, body = ''): Promise<boolean> {
+    const reply = await this.#api.send('PUT /v1/kv/{key}', { path: { key }, query, body })
     return reply.body.toString().trim() === 'true'
   }
 
   /** With `cas`, deletes only if the ModifyIndex still matches. */
   async delete(key: string, cas?: number): Promise<boolean> {
-    const reply = await this.#api.send('DELETE', `/v1/kv/${keyPath(key)}`, { query: { cas } })
+    const reply = await this.#api.send('DELETE /v1/kv/{key}', { path: { key }, query: { cas } })
     return reply.body.toString().trim() === 'true'
   }
 }

@@ -1,4 +1,5 @@
 /** A snapshot of either cluster in memory. Both must fit into the memory of a server anyway. */
+import { locate } from '../../../sdk/src/transport/request.ts'
 import { readSections } from '../../state/namespaces/sections.ts'
 import { hasOwnStore, namespaceTable, type NamespaceRecord } from '../../state/namespaces/table.ts'
 import { inOurFormat, type Omission } from '../../archive/consul-state.ts'
@@ -14,7 +15,7 @@ import { peeringTable, type Peering } from '../../features/peering/state/peering
 
 /** `stale`: also from a server without a leader. */
 export function fetchArchive(api: AgentApi, { stale = false } = {}): Promise<Buffer> {
-  return longRequest(api, { method: 'GET', path: '/v1/snapshot', query: { stale } })
+  return longRequest(api, locate('GET /v1/snapshot', { query: { stale } }))
 }
 
 /** Returns the records that are not supported. Throws a `CliError` if the archive cannot be read. */

@@ -1,4 +1,5 @@
 /** A cluster's agents: the addresses that the user gave, and its current servers. */
+import type { ResponseOf } from '../../../sdk/src/transport/request.ts'
 import type { FlagValues } from '../../config/flags.ts'
 import { AgentApi, type reachFlags } from '../agent-api.ts'
 import type { AgentSelf } from './agent-status.ts'
@@ -64,13 +65,15 @@ export class Cluster {
   }
 
   async self(address: string): Promise<AgentSelf> {
-    return this.ask(address, '/v1/agent/self')
+    return this.ask(address, 'GET /v1/agent/self')
   }
 
   /** Returns the response to a quick request. */
-  async ask<T>(address: string, path: string): Promise<T> {
-    const agent = this.agentAt(address)
-    const { body } = await agent.send('GET', path, { signal: AbortSignal.timeout(answerMs) })
-    return agent.read(body)
+  async ask<R extends 'GET /v1/agent/self' | `GET /v1/status/${'leader' | 'peers'}`>(
+    address: string,
+    route: R,
+  ): Promise<ResponseOf<R>>
+  async ask(address: string, route: 'GET /v1/agent/self'): Promise<unknown> {
+    return this.agentAt(address).call(route, { signal: AbortSignal.timeout(answerMs) })
   }
 }

@@ -34,7 +34,7 @@ export class Consul extends Cluster {
   async status(address: string): Promise<ServerStatus | { readonly leads: false; leaderAddress: string }> {
     const status = serverStatusOf(await this.self(address))
     if (status) return status
-    return { leads: false, leaderAddress: await this.ask<string>(address, '/v1/status/leader') }
+    return { leads: false, leaderAddress: await this.ask(address, 'GET /v1/status/leader') }
   }
 }
 

@@ -1,4 +1,5 @@
 /** Copies Consul's state into the new cluster, without ever overwriting data that was written there. */
+import { locate } from '../../../sdk/src/transport/request.ts'
 import { defaultNamespace } from '../../domain/namespace.ts'
 import { TransientCliError, CliError } from '../cli-error.ts'
 import { contentOf, fetchArchive, namespacesIn, peeringsIn } from './archive.ts'
@@ -31,7 +32,7 @@ export class Copier {
     await this.#expectReplaceable(content)
     await this.#cluster.learn()
     this.#attempted = content
-    const restore = { method: 'PUT', path: '/v1/snapshot', body: archive }
+    const restore = { ...locate('PUT /v1/snapshot'), body: archive }
     let mayHaveArrived = false
     await this.#cluster.ask(async (agent) => {
       // Applications may have written since then.

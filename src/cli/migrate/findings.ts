@@ -1,4 +1,5 @@
 /** What the operator of this Consul cluster must know before the migration, ordered by importance. Pure. */
+import type { Member } from '../../../sdk/src/gen/api.ts'
 import type { Omission } from '../../archive/consul-state.ts'
 import type { AgentSelf } from './agent-status.ts'
 import { aboutPeers } from './peers.ts'
@@ -11,7 +12,7 @@ export interface Facts {
   readonly consul: AgentSelf
   readonly datacenters: readonly string[]
   /** The servers and clients in the gossip pool. */
-  readonly members: readonly Member[]
+  readonly members: readonly Pick<Member, 'Name' | 'Tags'>[]
   /** The auth method names. Undefined if there can be none, or Consul is too old to ask. */
   readonly authMethods: readonly string[] | undefined
   readonly survey: Survey
@@ -20,12 +21,7 @@ export interface Facts {
   readonly ours: AgentSelf | undefined
 }
 
-export interface Member {
-  readonly Name: string
-  readonly Tags: Readonly<Record<string, string>>
-}
-
-export const isServer = ({ Tags }: Member): boolean => Tags['role'] === 'consul'
+export const isServer = ({ Tags }: Pick<Member, 'Tags'>): boolean => Tags['role'] === 'consul'
 
 export function findingsOf(facts: Facts): readonly Finding[] {
   const all = [

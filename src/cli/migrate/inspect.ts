@@ -4,7 +4,7 @@ import { CliError } from '../cli-error.ts'
 import type { AgentSelf } from './agent-status.ts'
 import { fetchArchive, readArchive } from './archive.ts'
 import type { Consul } from './consul.ts'
-import { isOld, type Facts, type Member } from './findings.ts'
+import { isOld, type Facts } from './findings.ts'
 import { Survey } from './survey.ts'
 import { loadTables } from '../../features/feature.ts'
 import { features } from '../../features/features.ts'
@@ -17,8 +17,8 @@ export async function inspect(consul: Consul, ours: AgentSelf | undefined): Prom
   survey.end()
   return {
     consul: self,
-    datacenters: await agent.get<string[]>('/v1/catalog/datacenters'),
-    members: await agent.get<Member[]>('/v1/agent/members'),
+    datacenters: await agent.call('GET /v1/catalog/datacenters'),
+    members: await agent.call('GET /v1/agent/members'),
     authMethods: isOld(self) ? undefined : await authMethodsOf(agent),
     survey,
     omissions,
@@ -39,9 +39,9 @@ export async function newSurvey(nowMs: number): Promise<Survey> {
 async function authMethodsOf(agent: AgentApi): Promise<readonly string[] | undefined> {
   const disabled = 401
   try {
-    const { status, body } = await agent.send('GET', '/v1/acl/auth-methods', { accept: disabled })
+    const { status, json } = await agent.send('GET /v1/acl/auth-methods', { accept: disabled })
     if (status === disabled) return undefined
-    return agent.read<{ readonly Name: string }[]>(body).map(({ Name }) => Name)
+    return json().map(({ Name }) => Name)
   } catch (error) {
     // Only the servers know whether they replicate tokens, and this may be a client agent.
     if (error instanceof CliError && /token replication is required/i.test(error.message)) return undefined

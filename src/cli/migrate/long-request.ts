@@ -3,18 +3,13 @@ import { setInterval as every } from 'node:timers/promises'
 import type { AgentApi, ApiCall } from '../agent-api.ts'
 import { TransientCliError } from '../cli-error.ts'
 
-export interface LongRequest extends Omit<ApiCall, 'accept' | 'signal'> {
-  readonly method: string
-  readonly path: string
-}
-
 /** Gives up after this many unanswered probes, sent at this interval. */
 const silence = { everyMs: 10_000, questions: 6 }
 
 /** Resolves with the body. Rejects with a `TransientCliError` if the agent no longer responds to other requests either. */
 export async function longRequest(
   agent: AgentApi,
-  { method, path, ...call }: LongRequest,
+  call: Omit<ApiCall, 'accept' | 'signal'>,
   { everyMs, questions } = silence,
 ): Promise<Buffer> {
   const lost = new AbortController()
@@ -28,7 +23,7 @@ export async function longRequest(
   }
   watch().catch(() => {})
   try {
-    const { body } = await agent.send(method, path, { ...call, signal: lost.signal })
+    const { body } = await agent.sendTo({ ...call, signal: lost.signal })
     return body
   } catch (error) {
     if (!lost.signal.aborted) throw error

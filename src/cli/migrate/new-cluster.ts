@@ -18,7 +18,7 @@ export class NewCluster {
   }
 
   self(): Promise<AgentSelf> {
-    return this.ask((agent) => agent.get<AgentSelf>('/v1/agent/self'))
+    return this.ask((agent) => agent.call('GET /v1/agent/self'))
   }
 
   /** Tries each agent in turn until the request succeeds. */
@@ -46,7 +46,7 @@ export class NewCluster {
   async learn(): Promise<void> {
     const [cluster] = this.#clusters as [Cluster]
     if (this.#current === undefined) return
-    const servers = await cluster.ask<string[]>(this.#current, '/v1/status/peers').catch(() => [])
+    const servers = await cluster.ask(this.#current, 'GET /v1/status/peers').catch(() => [])
     for (const each of this.#clusters) each.learn(servers)
   }
 

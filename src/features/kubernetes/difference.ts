@@ -1,17 +1,14 @@
 /** Compares the instances that the node should have with those in the catalog. Pure. */
+
+import type { Check } from '../../../sdk/src/gen/api.ts'
 import { compareKeys } from '../../base/order.ts'
 import { podStartingOutput } from '../../state/container-marks.ts'
 import type { Instance, ServiceJson } from './instances.ts'
 import { isFromKubernetes } from './marks.ts'
 import type { Endpoint } from './objects.ts'
+import type { Operation } from './registry.ts'
 
-export interface CheckJson {
-  readonly CheckID: string
-  readonly ServiceID: string
-  readonly Type: string
-  readonly Status: string
-  readonly Output: string
-}
+export type CheckJson = Pick<Check, 'CheckID' | 'ServiceID' | 'Type' | 'Status' | 'Output'>
 
 export interface Pod {
   readonly namespace: string
@@ -39,7 +36,7 @@ export type NotReadyReasons = ReadonlyMap<string, string>
 export interface Change {
   readonly entry: Entry
   /** Empty if the catalog is already up to date. */
-  readonly operations: readonly object[]
+  readonly operations: readonly Operation[]
 }
 
 export interface Difference {
@@ -121,7 +118,7 @@ function entryOf(source: Instance, before: Entry | undefined, notReadyReasons: N
       notReadyReasons.has(identityOf(each)),
   )
   const isReady = endpoints.some((each) => each.isReady)
-  const check = {
+  const check: CheckJson = {
     CheckID: `${namespace}/${service.ID}`,
     ServiceID: service.ID,
     Type: checkType,
@@ -155,9 +152,9 @@ function operationsFor(
   Node: string,
   { service, check }: Entry,
   before: Entry | undefined,
-): readonly object[] {
+): readonly Operation[] {
   const former = before?.check
-  return [
+  const operations: readonly (Operation | false | undefined)[] = [
     !(before && isSameService(before.service, service)) && {
       Service: { Verb: 'set', Node, Service: service },
     },
@@ -168,7 +165,8 @@ function operationsFor(
       former.CheckID !== check?.CheckID && {
         Check: { Verb: 'delete', Check: { Node, CheckID: former.CheckID } },
       },
-  ].filter((operation) => typeof operation === 'object')
+  ]
+  return operations.filter((operation) => typeof operation === 'object')
 }
 
 export function removalOf(Node: string, entry: Entry): Change {

@@ -1,4 +1,5 @@
 /** Maintains a Kubernetes Service for each exported service, for one term of the lock. */
+import { urlOf, type ResponseOf } from '../../../sdk/src/transport/request.ts'
 import { Cancellation } from '../../base/cancellation.ts'
 import { isPartial, type ApiReply } from '../../ports/request.ts'
 import { proxyKind } from '../../records/proxy.ts'
@@ -64,7 +65,9 @@ export class Exporter {
     const { cluster, reports } = this.#parts
     const { cancellation } = this.#term
     cancellation.onCancel(cluster.changes.add(this.#wakeup.wake))
-    void this.#follow('/v1/catalog/services?local', cancellation, (reply) => this.#setNames(reply))
+    void this.#follow(urlOf('GET /v1/catalog/services', { query: { local: true } }), cancellation, (reply) =>
+      this.#setNames(reply),
+    )
     while (!cancellation.cancelled) {
       const hasWorked = await reports.attempt('exporter', this.#pass())
       await this.#wakeup.sleep(hasWorked && this.#refused.size === 0 ? passEveryMs : retryMs, cancellation)
@@ -87,7 +90,7 @@ export class Exporter {
 
   #setNames(reply: ApiReply): void {
     const { tag } = this.#parts
-    const tagged = Object.entries(jsonIn<Record<string, readonly string[]>>(reply))
+    const tagged = Object.entries(jsonIn<ResponseOf<'GET /v1/catalog/services'>>(reply))
       .filter(([, tags]) => tags.some((each) => each.toLowerCase() === tag.toLowerCase()))
       .map(([name]) => name.toLowerCase())
     const names = (this.#tagged = new Set(tagged.filter(isServiceName).slice(0, servicesMax)))
@@ -116,7 +119,7 @@ export class Exporter {
     const { node, tag } = this.#parts
     const followed: Followed = { cancellation: new Cancellation() }
     void this.#follow(
-      `/v1/health/service/${name}?tag=${encodeURIComponent(tag)}`,
+      urlOf('GET /v1/health/service/{service}', { path: { service: name }, query: { tag } }),
       followed.cancellation,
       (reply) => {
         const local = jsonIn<readonly Row[]>(reply).filter((row) => !isImported(row))

@@ -10,9 +10,8 @@ import { isDenial } from '../../base/reply-error.ts'
 import { isPartial, type ApiHandler } from '../../ports/request.ts'
 import { entriesOf, inBatches, removalOf } from './difference.ts'
 import { holderIn } from './holder.ts'
-import type { ServiceJson } from './instances.ts'
 import { lockKeyOf } from './marks.ts'
-import { asking, jsonIn, type AskRegistry } from './registry.ts'
+import { asking, jsonIn, type AskRegistry, type Operation } from './registry.ts'
 import type { Reports } from './reports.ts'
 
 interface Identity {
@@ -26,12 +25,6 @@ interface Parts extends Identity {
   readonly api: ApiHandler
   readonly clock: Clock
   readonly reports: Pick<Reports, 'attempt'>
-}
-
-interface Row {
-  readonly Value: string | null
-  readonly Session?: string
-  readonly ModifyIndex: number
 }
 
 const retryMs = 1_000
@@ -51,32 +44,39 @@ async function leaveAll(ask: AskRegistry, own: Identity): Promise<void> {
     return undefined
   }
   const reply = await ask('GET /v1/namespaces').catch(skipIfDenied)
-  for (const { Name } of reply?.status === 200 ? jsonIn<readonly { Name: string }[]>(reply) : [])
-    if (Name !== own.agentDefault) await leave(ask, own, `ns=${Name}`).catch(skipIfDenied)
+  for (const { Name } of reply?.status === 200 ? jsonIn(reply) : [])
+    if (Name !== own.agentDefault) await leave(ask, own, Name).catch(skipIfDenied)
 }
 
-async function leave(ask: AskRegistry, own: Identity, where: string): Promise<void> {
+async function leave(ask: AskRegistry, own: Identity, ns: string): Promise<void> {
   const { node, agent } = own
   const Key = lockKeyOf(node, 'register')
-  const lock = await ask(`GET /v1/kv/${Key}?consistent&${where}`)
-  const [row] = lock.status === 200 ? jsonIn<readonly Row[]>(lock) : []
+  const query = { consistent: true, ns }
+  const lock = await ask('GET /v1/kv/{key}', { path: { key: Key }, query })
+  const [row] = lock.status === 200 ? jsonIn(lock) : []
   if (!row || holderIn(row.Value ?? '').Agent !== agent) return
   // The session is that of this agent's former process. Its end changes the key's index.
   if (row.Session) {
-    await ask(`PUT /v1/session/destroy/${row.Session}?${where}`)
-    return leave(ask, own, where)
+    await ask('PUT /v1/session/destroy/{id}', { path: { id: row.Session }, query: { ns } })
+    return leave(ask, own, ns)
   }
-  const unlessTaken = (operations: readonly object[]): Promise<unknown> =>
-    ask(`PUT /v1/txn?${where}`, [{ KV: { Verb: 'check-index', Key, Index: row.ModifyIndex } }, ...operations])
-  const listing = await ask(`GET /v1/catalog/node-services/${node}?registered&consistent&${where}`)
-  const services = jsonIn<{ Services: ServiceJson[] | null } | null>(listing)?.Services ?? []
+  const unlessTaken = (operations: readonly Operation[]): Promise<unknown> =>
+    ask('PUT /v1/txn', {
+      query: { ns },
+      body: [{ KV: { Verb: 'check-index', Key, Index: row.ModifyIndex } }, ...operations],
+    })
+  const listing = await ask('GET /v1/catalog/node-services/{node}', {
+    path: { node },
+    query: { registered: true, ...query },
+  })
+  const services = jsonIn(listing)?.Services ?? []
   const removals = [...entriesOf(services, [], new Map()).values()].map((entry) => removalOf(node, entry))
   for (const batch of inBatches(removals)) await unlessTaken(batch.flatMap(({ operations }) => operations))
   if (isPartial(listing)) return
-  const exports = await ask(`GET /v1/kv/${lockKeyOf(node, 'export')}?consistent&${where}`)
+  const exports = await ask('GET /v1/kv/{key}', { path: { key: lockKeyOf(node, 'export') }, query })
   const isUnused = removals.length === services.length && exports.status === 404
   await unlessTaken([
     { KV: { Verb: 'delete', Key } },
-    ...(isUnused ? [{ Node: { Verb: 'delete', Node: { Node: node } } }] : []),
+    ...(isUnused ? [{ Node: { Verb: 'delete', Node: { Node: node } } } as const] : []),
   ])
 }

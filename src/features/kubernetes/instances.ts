@@ -1,20 +1,15 @@
 /** The instances that a Service should have. Names, IDs and metadata are those of Consul's sync. Pure. */
 import { hash } from 'node:crypto'
+import type { Service as CatalogEntry } from '../../../sdk/src/gen/api.ts'
 import { isSelected, templateOf, type Report, type Template } from './annotations.ts'
 import type { Endpoint, NodeAddresses, PendingPod, Port, Service, Slice } from './objects.ts'
 import type { KubernetesSettings } from './settings.ts'
 
 /** A service instance as the HTTP API reads and writes it. */
-export interface ServiceJson {
-  readonly ID: string
-  readonly Service: string
-  readonly Address: string
-  readonly Port: number
-  readonly Ports?: readonly { readonly Name: string; readonly Port: number; readonly Default: boolean }[]
-  readonly Tags: readonly string[] | null
-  readonly Meta: Readonly<Record<string, string>> | null
-  readonly Weights: { readonly Passing: number; readonly Warning: number }
-}
+export type ServiceJson = Pick<
+  CatalogEntry,
+  'ID' | 'Service' | 'Address' | 'Port' | 'Ports' | 'Meta' | 'Tags' | 'Weights'
+>
 
 export interface Instance {
   readonly namespace: string

@@ -7,7 +7,7 @@ import type { Cluster } from './cluster.ts'
 import { differ, disagreements, holderIn, isSameCluster, type Holder, type SharedSettings } from './holder.ts'
 import { lockFolderOf, lockKeyOf, type Direction } from './marks.ts'
 import { ensureNode } from './node.ts'
-import { jsonIn, RegistryRefusal, type AskRegistry } from './registry.ts'
+import { jsonIn, RegistryRefusal, type AskRegistry, type Operation } from './registry.ts'
 import type { Reports } from './reports.ts'
 import { Wakeup } from './wakeup.ts'
 
@@ -15,7 +15,7 @@ import { Wakeup } from './wakeup.ts'
 export interface Term {
   readonly cancellation: Cancellation
   /** A fencing operation that makes a transaction fail unless the lock is still held. */
-  readonly fence: object
+  readonly fence: Operation
   /** See `Holder`. */
   readonly ownsUnmarked: boolean
   /** Whether the agent's view of the right cluster is complete enough to write. */
@@ -104,7 +104,7 @@ export class Lock {
     if (clock.nowMs() - cluster.failingSinceMs >= timeoutMs)
       return this.release('the API server is unreachable')
     if (!(await this.#confirm()) || clock.nowMs() - this.#renewedAtMs < renewEveryMs) return
-    await ask(`PUT /v1/session/renew/${this.#held?.session}`)
+    await ask('PUT /v1/session/renew/{id}', { path: { id: String(this.#held?.session) } })
     this.#renewedAtMs = clock.nowMs()
     if (clock.nowMs() - this.#nodeCheckedAtMs >= checkNodeEveryMs) await this.#ensureNode()
   }
@@ -172,9 +172,12 @@ export class Lock {
   }
 
   async #read(): Promise<Found | undefined> {
-    const reply = await this.#parts.ask(`GET /v1/kv/${this.#key}?consistent`)
-    if (reply.status === 404) return undefined
-    const [row] = jsonIn<[{ Value: string | null; Session?: string; ModifyIndex: number }]>(reply)
+    const reply = await this.#parts.ask('GET /v1/kv/{key}', {
+      path: { key: this.#key },
+      query: { consistent: true },
+    })
+    const [row] = reply.status === 404 ? [] : jsonIn(reply)
+    if (!row) return undefined
     return { ...holderIn(row.Value ?? ''), session: row.Session, index: row.ModifyIndex }
   }
 
@@ -189,11 +192,13 @@ export class Lock {
     const Key = this.#key
     const Session = await this.#createSession()
     const Value = Buffer.from(JSON.stringify(holder)).toString('base64')
-    const unchanged = found
+    const unchanged: Operation['KV'] = found
       ? { Verb: 'check-index', Key, Index: found.index }
       : { Verb: 'check-not-exists', Key }
     try {
-      await this.#parts.ask('PUT /v1/txn', [{ KV: unchanged }, { KV: { Verb: 'lock', Key, Value, Session } }])
+      await this.#parts.ask('PUT /v1/txn', {
+        body: [{ KV: unchanged }, { KV: { Verb: 'lock', Key, Value, Session } }],
+      })
       return Session
     } catch (error) {
       await this.#destroy(Session)
@@ -212,7 +217,7 @@ export class Lock {
       TTL: this.#ttl,
     }
     try {
-      return jsonIn<{ ID: string }>(await ask('PUT /v1/session/create', body)).ID
+      return jsonIn(await ask('PUT /v1/session/create', { body })).ID
     } catch (error) {
       // The servers' `session_ttl_min` can only be learned from this error message.
       const shortest =
@@ -224,6 +229,6 @@ export class Lock {
   }
 
   async #destroy(session: string): Promise<void> {
-    await this.#parts.ask(`PUT /v1/session/destroy/${session}`)
+    await this.#parts.ask('PUT /v1/session/destroy/{id}', { path: { id: session } })
   }
 }

@@ -1,10 +1,7 @@
 /** The node that represents the cluster. The locks' sessions belong to it, so the token needs no permission on agents' nodes. */
+import type { Node } from '../../../sdk/src/gen/api.ts'
 import { isFromKubernetes, lockFolderOf, sourceMeta } from './marks.ts'
 import { jsonIn, type AskRegistry } from './registry.ts'
-
-interface NodeJson {
-  readonly Meta: Readonly<Record<string, string>> | null
-}
 
 /** Creates the node, or restores metadata that a registration erased. Throws if the name belongs to another node. */
 export async function ensureNode(ask: AskRegistry, name: string): Promise<void> {
@@ -21,20 +18,23 @@ export async function ensureNode(ask: AskRegistry, name: string): Promise<void> 
     ...found,
     Meta: { ...found?.Meta, ...sourceMeta },
   }
-  await ask('PUT /v1/txn', [{ Node: { Verb: 'cas', Node } }]).catch(async (error: unknown) => {
+  await ask('PUT /v1/txn', { body: [{ Node: { Verb: 'cas', Node } }] }).catch(async (error: unknown) => {
     // Another agent, or the other direction, may have been faster.
     if (!isFromKubernetes((await readNode(ask, name))?.Meta)) throw error
   })
 }
 
-async function readNode(ask: AskRegistry, name: string): Promise<NodeJson | undefined> {
-  const reply = await ask(`GET /v1/catalog/node-services/${name}?registered&filter=ID%3D%3D%22%22`)
-  return jsonIn<{ Node: NodeJson | null } | null>(reply)?.Node ?? undefined
+async function readNode(ask: AskRegistry, name: string): Promise<Node | undefined> {
+  const query = { registered: true, filter: 'ID==""' }
+  return (
+    jsonIn(await ask('GET /v1/catalog/node-services/{node}', { path: { node: name }, query }))?.Node ??
+    undefined
+  )
 }
 
 /** A lock key proves that the node represents a cluster, unless an agent has since taken the name. */
 async function isClusterNode(ask: AskRegistry, name: string): Promise<boolean> {
-  if ((await ask(`GET /v1/kv/${lockFolderOf(name)}?keys`)).status === 404) return false
-  const checks = await ask(`GET /v1/health/node/${name}?registered&filter=CheckID%3D%3DserfHealth`)
-  return !jsonIn<readonly unknown[] | null>(checks)?.length
+  if ((await ask('GET /v1/kv/{key}?keys', { path: { key: lockFolderOf(name) } })).status === 404) return false
+  const query = { registered: true, filter: 'CheckID==serfHealth' }
+  return !jsonIn(await ask('GET /v1/health/node/{node}', { path: { node: name }, query }))?.length
 }

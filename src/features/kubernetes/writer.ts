@@ -1,4 +1,5 @@
 /** Keeps the node's instances in sync with the cluster, for one term of the lock. */
+import { urlOf } from '../../../sdk/src/transport/request.ts'
 import type { Clock } from '../../base/clock.ts'
 import { pause } from '../../base/pause.ts'
 import { endingQuery, type Ending } from '../../domain/ending.ts'
@@ -14,12 +15,10 @@ import {
   podUidOf,
   removalOf,
   type Change,
-  type CheckJson,
   type Entry,
   type Pod,
 } from './difference.ts'
 import { Inspector } from './inspector.ts'
-import type { ServiceJson } from './instances.ts'
 import type { Term } from './lock.ts'
 import { stopped } from './pods.ts'
 import { jsonIn, RegistryRefusal, type AskRegistry } from './registry.ts'
@@ -118,7 +117,11 @@ export class Writer {
     const { follow, node } = this.#parts
     const request = {
       subject: `the node ${node}`,
-      target: () => `/v1/health/node/${node}?registered&filter=CheckID%3D%3D%22%22`,
+      target: () =>
+        urlOf('GET /v1/health/node/{node}', {
+          path: { node },
+          query: { registered: true, filter: 'CheckID==""' },
+        }),
       intervalMs: noticeEveryMs,
       // The next pass reports a failure.
       retry: { delayMs: () => noticeEveryMs, isReported: () => false },
@@ -172,10 +175,10 @@ export class Writer {
     const noticed = this.#nodeIndex
     this.#hasWork = true
     this.#compareAtMs = clock.nowMs() + compareEveryMs
-    const checks = await ask(`GET /v1/health/node/${node}?registered&consistent`)
-    const services = await ask(`GET /v1/catalog/node-services/${node}?registered&consistent`)
-    const found = jsonIn<{ Services: ServiceJson[] | null } | null>(services)?.Services ?? []
-    this.#stored = entriesOf(found, jsonIn<CheckJson[] | null>(checks) ?? [], this.#stored)
+    const parts = { path: { node }, query: { registered: true, consistent: true } }
+    const checks = await ask('GET /v1/health/node/{node}', parts)
+    const services = await ask('GET /v1/catalog/node-services/{node}', parts)
+    this.#stored = entriesOf(jsonIn(services)?.Services ?? [], jsonIn(checks) ?? [], this.#stored)
     this.#hasHidden = isPartial(services)
     this.#storedIndex = Math.max(indexIn(checks), noticed)
     if (isPlanned) for (const refusal of this.#refused.values()) refusal.isDue = true
@@ -209,10 +212,10 @@ export class Writer {
     const ids = this.#vacated
     if (ids.size === 0) return
     this.#vacated = new Set()
-    const overrides = jsonIn<{ ServiceID?: string }[]>(await ask(`GET /v1/catalog/overrides?node=${node}`))
-    for (const { ServiceID = '' } of overrides) {
+    const overrides = jsonIn(await ask('GET /v1/catalog/overrides', { query: { node } }))
+    for (const { ServiceID } of overrides) {
       if (ids.has(ServiceID))
-        await ask(`DELETE /v1/catalog/override?node=${node}&service-id=${encodeURIComponent(ServiceID)}`)
+        await ask('DELETE /v1/catalog/override', { query: { node, 'service-id': ServiceID } })
     }
   }
 
@@ -233,7 +236,10 @@ export class Writer {
 
   async #commit(batch: readonly Change[], ending: Ending | undefined): Promise<void> {
     const operations = [this.#term.fence, ...batch.flatMap((change) => change.operations)]
-    const reply = await this.#parts.ask(`PUT /v1/txn${ending ? `?${endingQuery(ending)}` : ''}`, operations)
+    const reply = await this.#parts.ask('PUT /v1/txn', {
+      query: ending ? endingQuery(ending) : {},
+      body: operations,
+    })
     this.#storedIndex = reply.appliedIndex ?? this.#storedIndex
     for (const { entry } of batch) {
       const former = podUidOf(this.#stored.get(entry.service.ID))

@@ -1,4 +1,5 @@
 /** A server that stops on a signal notifies the leader, and keeps voting while the leader changes the group. */
+import { apiCall } from '../../ports/request.ts'
 import type { AgentLink } from '../../agent/link/index.ts'
 import type { ServerDirectory } from '../../agent/membership/server-directory.ts'
 import { publishTag, stoppingTag, type ServerMember } from '../../agent/membership/tags.ts'
@@ -8,7 +9,6 @@ import { formatAddress } from '../../base/address.ts'
 import { handoverMsMax } from '../../domain/handover.ts'
 import { withTimeout } from '../../base/timeout.ts'
 import type { LanPool } from '../../ports/own-server.ts'
-import { apiRequest } from '../../ports/request.ts'
 import type { RaftServer, Server } from '../../raft/index.ts'
 import type { Autopilot } from './autopilot.ts'
 import { resign } from './departure.ts'
@@ -103,7 +103,7 @@ function awaited(parts: StopParts, leaves: boolean, others: readonly ServerMembe
 async function runningOthers({ raft, servers, link, clock }: StopParts): Promise<readonly ServerMember[]> {
   const answers = async ({ id, address }: ServerMember): Promise<boolean> => {
     if (id === raft.status().id) return false
-    const request = apiRequest('GET', '/v1/status/peers?stale')
+    const request = apiCall('GET /v1/status/peers', { query: { stale: true } })
     const reply = await withTimeout(clock, probeMsMax, link.request(address, request)).catch(() => undefined)
     request.cancellation.cancel()
     return reply !== undefined

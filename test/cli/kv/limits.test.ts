@@ -51,9 +51,9 @@ test("a timeout names the agent's address without its password", async () => {
     environment: {},
     errorPrefix: '',
   })
-  await expect(request(api, { method: 'GET', path: '/v1/kv/a' }, { timeoutMs: 1 })).rejects.toThrow(
-    `No reply from http://${world.address} within`,
-  )
+  await expect(
+    request(api, { method: 'GET', path: '/v1/kv/a', query: {} }, { timeoutMs: 1 }),
+  ).rejects.toThrow(`No reply from http://${world.address} within`)
 })
 
 test('with -split, a value that fits no transaction passes its trial run', async () => {

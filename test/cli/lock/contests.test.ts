@@ -129,13 +129,13 @@ test('a contender for a full semaphore blocks instead of polling', async () => {
 
 test('the end of a session cancels its renewal, which would keep the command running', async () => {
   const renewal = Promise.withResolvers<AbortSignal>()
-  const send = async (_method: string, path: string, options: { signal: AbortSignal }): Promise<object> => {
-    if (path !== '/v1/session/renew/a') return {}
+  const send = async (route: string, options: { signal: AbortSignal }): Promise<object> => {
+    if (route !== 'PUT /v1/session/renew/{id}') return {}
     renewal.resolve(options.signal)
     await aborted(options.signal)
     return { status: 200 }
   }
-  const api = { send, read: () => ({ ID: 'a' }) } as unknown as AgentApi
+  const api = { send, call: async () => ({ ID: 'a' }) } as unknown as AgentApi
   const terms = { ttlMs: 10_000, lockDelayMs: 0, leaseMs: 1_000 }
   const session = await HeldSession.create(api, { name: 'job', behavior: 'release', ...terms })
   // On a stalled machine, the lease can end before its first renewal.

@@ -3,6 +3,7 @@ import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
+import { locate } from '../../../sdk/src/transport/request.ts'
 import { startListener, type Listener } from '../../../src/api/index.ts'
 import { AgentApi } from '../../../src/cli/agent-api.ts'
 import { longRequest } from '../../../src/cli/migrate/long-request.ts'
@@ -306,7 +307,7 @@ test('a request ends when the host of its agent is gone', async () => {
   onTestFinished(() => void silent.close())
   const flags = { 'http-addr': `127.0.15.6:${(silent.address() as AddressInfo).port}` }
   const agent = new AgentApi({ flags, environment: {}, errorPrefix: 'Error' })
-  const asked = longRequest(agent, { method: 'GET', path: '/v1/snapshot' }, { everyMs: 5, questions: 2 })
+  const asked = longRequest(agent, locate('GET /v1/snapshot'), { everyMs: 5, questions: 2 })
   await expect(asked).rejects.toThrow(/^The agent at .* is no longer responding$/)
 })
 

@@ -19,9 +19,13 @@ test.each([
     const ask = asking(world.api)
     if (isLocked) {
       const { ID } = JSON.parse(
-        String((await ask('PUT /v1/session/create', { Node: 'k8s', NodeChecks: [] })).body),
+        String((await ask('PUT /v1/session/create', { body: { Node: 'k8s', NodeChecks: [] } })).body),
       )
-      await ask(`PUT /v1/kv/proconsul/kubernetes/k8s/register?acquire=${ID}`, { Agent: 'a' })
+      await ask('PUT /v1/kv/{key}', {
+        path: { key: 'proconsul/kubernetes/k8s/register' },
+        query: { acquire: ID },
+        body: '{"Agent":"a"}',
+      })
       expect(world.holder()).toBe('a')
     }
     if (hasOther)

@@ -1,10 +1,11 @@
 /** Follows the health of a service on another node in the catalog. */
+import { urlOf } from '../../../../sdk/src/transport/request.ts'
 import { exponentialBackoff } from '../../../base/backoff.ts'
 import type { Stop } from '../../../base/stop.ts'
 import { readCheck } from '../../../consul-json/check.ts'
 import { decodeJson, type Follow } from '../../../follow/follow.ts'
 import { Replica, type ReplicaQuery } from '../../../follow/replica.ts'
-import { type ApiHandler, apiRequest, isPartial } from '../../../ports/request.ts'
+import { apiCall, isPartial, type ApiHandler } from '../../../ports/request.ts'
 import { membersOf } from '../../../records/decode.ts'
 import type { ProbeResult } from '../probes/probe.ts'
 import { type Alias, type Report, aliasResult } from './alias-result.ts'
@@ -43,7 +44,7 @@ export function followRemoteAlias(follow: Follow, alias: Alias, token: Token, re
 function queryOf(alias: Alias, secret: () => string): ReplicaQuery<ProbeResult> {
   return {
     subject: `the node ${JSON.stringify(alias.node)} for an alias check`,
-    target: `/v1/health/node/${encodeURIComponent(alias.node)}?stale`,
+    target: urlOf('GET /v1/health/node/{node}', { path: { node: alias.node }, query: { stale: true } }),
     token: () => secret() || undefined,
     waitMs,
     retryMs,
@@ -60,6 +61,7 @@ function queryOf(alias: Alias, secret: () => string): ReplicaQuery<ProbeResult> 
 }
 
 async function exists({ node, service }: Alias, ask: ApiHandler): Promise<boolean> {
-  const json = decodeJson(await ask(apiRequest('GET', `/v1/catalog/node/${encodeURIComponent(node)}?stale`)))
+  const request = apiCall('GET /v1/catalog/node/{node}', { path: { node }, query: { stale: true } })
+  const json = decodeJson(await ask(request))
   return service === '' ? json !== null : Object.hasOwn(membersOf(membersOf(json)['Services']), service)
 }

@@ -1,3 +1,4 @@
+import { urlOf } from '../../../../sdk/src/transport/request.ts'
 import { Cancellation } from '../../../base/cancellation.ts'
 import { ReplyError } from '../../../base/reply-error.ts'
 import { endingQuery } from '../../../domain/ending.ts'
@@ -167,7 +168,7 @@ function targetOf({ change, isResults }: SentChange): string {
   if (change.kind === 'register' || change.kind === 'register-node')
     return `/v1/catalog/register${isResults ? '?results' : ''}`
   const ending = change.kind === 'deregister-service' && change.ending
-  return `/v1/catalog/deregister${ending ? `?${endingQuery(ending)}` : ''}`
+  return urlOf('PUT /v1/catalog/deregister', { query: ending ? endingQuery(ending) : {} })
 }
 
 const byErrorCode: Readonly<Record<string, Refusal['code']>> = {

@@ -47,8 +47,13 @@ export const explain = recordCommand({
       AccessorID: accessor,
       Namespace: api.namespace,
     }
-    const { body } = await api.send('POST', '/v1/internal/acl/explain', { body: JSON.stringify(accessQuery) })
-    return { ...accessQuery, ...api.read<Explanation>(body) }
+    const { json } = await api.sendTo<Explanation>({
+      method: 'POST',
+      path: '/v1/internal/acl/explain',
+      query: {},
+      body: accessQuery,
+    })
+    return { ...accessQuery, ...json() }
   },
   text({ Resource, Segment, Access, Namespace, Allow, Policy, Rule, Displaced }) {
     const what = `${Resource}:${Access}${Segment === '' ? '' : ` on ${JSON.stringify(Segment)}`}`
@@ -73,9 +78,12 @@ export const suggest = agentCommand({
   async run({ flags, args, api, cli }) {
     expectNoArguments({ args })
     const id = await accessorId(api, flags)
-    const { Rules, Incomplete } = await api.get<{ Rules: string; Incomplete?: boolean }>(
-      `/v1/internal/acl/suggest/${id}`,
-    )
+    const { json } = await api.sendTo<{ Rules: string; Incomplete?: boolean }>({
+      method: 'GET',
+      path: `/v1/internal/acl/suggest/${id}`,
+      query: {},
+    })
+    const { Rules, Incomplete } = json()
     if (Incomplete)
       cli.printError(
         'Warning: names that you may not read are left out; use a token with acl:write to see all.',

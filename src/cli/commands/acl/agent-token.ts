@@ -1,3 +1,4 @@
+import type { PathOf } from '../../../../sdk/src/transport/request.ts'
 import { clusterFlags } from '../../agent-api.ts'
 import { agentCommand } from '../../command.ts'
 import { CliError } from '../../cli-error.ts'
@@ -22,9 +23,10 @@ export const setAgentToken = agentCommand({
     if (token === undefined) throw new CliError('Error! Missing TOKEN argument')
     if (more.length > 0) throw new CliError(`Error! Too many arguments: expected 2 got ${args.length}`)
     const secret = (await readText(token, cli)).trim()
-    await api.send('PUT', `/v1/agent/token/${type === 'recovery' ? 'agent_recovery' : type}`, {
-      body: JSON.stringify({ Token: secret }),
-    })
+    const purpose = (
+      type === 'recovery' ? 'agent_recovery' : type
+    ) as PathOf<'PUT /v1/agent/token/{purpose}'>['purpose']
+    await api.send('PUT /v1/agent/token/{purpose}', { path: { purpose }, body: { Token: secret } })
     cli.print(`ACL token "${type}" set successfully\n`)
   },
 })

@@ -1,3 +1,5 @@
+import type { AuthMethod, AuthMethodSummary } from '../../../../sdk/src/gen/api.ts'
+import type { BodyOf } from '../../../../sdk/src/transport/request.ts'
 import { parseMerging } from '../../../formats/members.ts'
 import { describeJsonError } from '../../json-error.ts'
 import type { FlagTable, FlagValues } from '../../../config/flags.ts'
@@ -6,18 +8,15 @@ import { CliError } from '../../cli-error.ts'
 import type { CliEnvironment } from '../../environment.ts'
 import { readText } from '../kv-put.ts'
 import { recordCommand } from './record-command.ts'
-import type { AuthMethod } from './records.ts'
 import { authMethodsText, authMethodText } from './text.ts'
-import { deleteCommand, listCommand, pathOf, readCommand, type RecordKind } from './crud-commands.ts'
+import { deleteCommand, listCommand, readRecord, readCommand, type RecordKind } from './crud-commands.ts'
 
-const path = '/v1/acl/auth-method'
-
-const authMethod: RecordKind<AuthMethod> = {
+const authMethod: RecordKind<AuthMethod, AuthMethodSummary> = {
   noun: 'auth method',
   plural: 'auth methods',
-  path,
-  listPath: '/v1/acl/auth-methods',
-  byName: '/',
+  byName: (api, name) => api.call('GET /v1/acl/auth-method/{name}', { path: { name } }),
+  list: (api) => api.call('GET /v1/acl/auth-methods'),
+  remove: (api, name) => api.send('DELETE /v1/acl/auth-method/{name}', { path: { name } }),
   deletes: 'Its binding rules and the tokens that it issued are deleted too.',
   text: authMethodText,
   listText: authMethodsText,
@@ -82,7 +81,7 @@ export const authMethodCreate = recordCommand({
     if (!flags.type) throw new CliError("Missing required '-type' flag")
     if (!flags.name) throw new CliError("Missing required '-name' flag")
     const body = { Name: flags.name, Type: flags.type, ...(await contentOf(flags, {}, cli)) }
-    return api.put<AuthMethod>(path, body)
+    return api.call('PUT /v1/acl/auth-method', { body })
   },
   text: authMethodText,
 })
@@ -98,11 +97,10 @@ export const authMethodUpdate = recordCommand({
   },
   errorPrefix: 'Error updating auth method',
   async find({ flags, api, cli }) {
-    const place = await pathOf(authMethod, api, flags)
-    const before = await api.get<AuthMethod>(place)
+    const before = await readRecord(authMethod, api, flags)
     const kept = flags['no-merge'] ? {} : before
     const body = { Name: before.Name, Type: before.Type, ...(await contentOf(flags, kept, cli)) }
-    return api.put<AuthMethod>(place, body)
+    return api.call('PUT /v1/acl/auth-method/{name}', { path: { name: flags.name ?? '' }, body })
   },
   text: authMethodText,
 })
@@ -111,22 +109,23 @@ async function contentOf(
   flags: ContentValues,
   kept: Partial<AuthMethod>,
   cli: CliEnvironment,
-): Promise<object> {
+): Promise<Omit<BodyOf<'PUT /v1/acl/auth-method'>, 'Name' | 'Type'>> {
   const ttlMs = flags['max-token-ttl']
   return {
     DisplayName: flags['display-name'] ?? kept.DisplayName,
     Description: flags.description ?? kept.Description,
     MaxTokenTTL: ttlMs === undefined ? kept.MaxTokenTTL : formatDurationMs(ttlMs),
-    TokenLocality: flags['token-locality'] ?? kept.TokenLocality,
-    Config: await configOf(flags, kept.Config, cli),
+    TokenLocality: (flags['token-locality'] as AuthMethod['TokenLocality']) ?? kept.TokenLocality,
+    // The agent says what is missing.
+    Config: (await configOf(flags, kept.Config, cli)) as AuthMethod['Config'],
   }
 }
 
 async function configOf(
   flags: ContentValues,
-  kept: AuthMethod['Config'],
+  kept: AuthMethod['Config'] | undefined,
   cli: CliEnvironment,
-): Promise<AuthMethod['Config']> {
+): Promise<AuthMethod['Config'] | undefined> {
   const { config, 'kubernetes-ca-cert': certificate } = flags
   const kubernetes = {
     ...(flags['kubernetes-host'] && { Host: flags['kubernetes-host'] }),

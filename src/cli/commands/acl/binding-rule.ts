@@ -1,18 +1,18 @@
+import type { BindingRule, BindingRuleInput } from '../../../../sdk/src/gen/api.ts'
 import type { FlagTable } from '../../../config/flags.ts'
 import { CliError } from '../../cli-error.ts'
 import { recordCommand } from './record-command.ts'
-import type { BindingRule } from './records.ts'
+import type { Variables } from './records.ts'
 import { bindingRulesText, bindingRuleText } from './text.ts'
-import { deleteCommand, pathOf, readCommand, type RecordKind } from './crud-commands.ts'
-
-const path = '/v1/acl/binding-rule'
+import { deleteCommand, readRecord, readCommand, type RecordKind } from './crud-commands.ts'
 
 const bindingRule: RecordKind<BindingRule> = {
   noun: 'binding rule',
   plural: 'binding rules',
-  path,
-  listPath: '/v1/acl/binding-rules',
   ids: 'rule',
+  byId: (api, id) => api.call('GET /v1/acl/binding-rule/{id}', { path: { id } }),
+  list: (api) => api.call('GET /v1/acl/binding-rules'),
+  remove: (api, id) => api.send('DELETE /v1/acl/binding-rule/{id}', { path: { id } }),
   deletes: 'Tokens that were already issued are not affected.',
   text: bindingRuleText,
   listText: bindingRulesText,
@@ -60,7 +60,7 @@ export const bindingRuleCreate = recordCommand({
       BindName: name,
       BindVars: variablesOf(flags['bind-vars'], type),
     }
-    return api.put<BindingRule>(path, body)
+    return api.call('PUT /v1/acl/binding-rule', { body })
   },
   text: bindingRuleText,
 })
@@ -76,7 +76,7 @@ export const bindingRuleUpdate = recordCommand({
   },
   errorPrefix: 'Error updating binding rule',
   async find({ flags, api }) {
-    const before = await api.get<BindingRule>(await pathOf(bindingRule, api, flags))
+    const before = await readRecord(bindingRule, api, flags)
     const kept: Partial<BindingRule> = flags['no-merge'] ? {} : before
     const type = flags['bind-type'] ?? kept.BindType ?? 'service'
     const body = {
@@ -89,12 +89,15 @@ export const bindingRuleUpdate = recordCommand({
       BindVars:
         variablesOf(flags['bind-vars'], type) ?? (type === 'templated-policy' ? kept.BindVars : undefined),
     }
-    return api.put<BindingRule>(`${path}/${before.ID}`, body)
+    return api.call('PUT /v1/acl/binding-rule/{id}', {
+      path: { id: before.ID },
+      body: body as BindingRuleInput,
+    })
   },
   text: bindingRuleText,
 })
 
-function variablesOf(typed: readonly string[] | undefined, type: string): BindingRule['BindVars'] {
+function variablesOf(typed: readonly string[] | undefined, type: string): Variables | undefined {
   if (!typed || typed.length === 0) return undefined
   if (type !== 'templated-policy') {
     throw new CliError('Cannot specify -bind-vars when -bind-type is not templated-policy')
@@ -113,7 +116,6 @@ export const bindingRuleList = recordCommand({
   examples: [['Those of one auth method', '-method=k8s']],
   flags: { method: { kind: 'text', value: 'NAME', help: 'Only rules of this auth method' } },
   errorPrefix: 'Failed to retrieve the binding rule list',
-  find: ({ flags, api }) =>
-    api.get<readonly BindingRule[]>(bindingRule.listPath, { authmethod: flags.method }),
+  find: ({ flags, api }) => api.call('GET /v1/acl/binding-rules', { query: { authmethod: flags.method } }),
   text: bindingRulesText,
 })

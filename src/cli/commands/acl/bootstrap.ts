@@ -3,7 +3,6 @@ import { decodeText } from '../../../formats/text.ts'
 import { CliError } from '../../cli-error.ts'
 import type { CliEnvironment } from '../../environment.ts'
 import { recordCommand } from './record-command.ts'
-import type { Token } from './records.ts'
 import { tokenText } from './text.ts'
 
 export const bootstrap = recordCommand({
@@ -19,9 +18,8 @@ export const bootstrap = recordCommand({
   async find({ args, api, cli }) {
     if (args.length > 1) throw new CliError('This command takes up to one argument')
     const secret = args[0] === undefined ? '' : await readSecret(args[0], cli)
-    const call = secret === '' ? {} : { body: JSON.stringify({ BootstrapSecret: secret }) }
-    const { body } = await api.send('PUT', '/v1/acl/bootstrap', call)
-    const { ID: _, ...token } = api.read<Token & { readonly ID: string }>(body)
+    const body = secret === '' ? undefined : { BootstrapSecret: secret }
+    const { ID: _, ...token } = await api.call('PUT /v1/acl/bootstrap', { body })
     return token
   },
   text: tokenText,

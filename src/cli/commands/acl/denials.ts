@@ -1,4 +1,5 @@
 /** `acl denials`: who was refused what, and the command that would grant it. */
+import type { Denial } from '../../../../sdk/src/gen/api.ts'
 import type { ApiResponse } from '../../../api/client/client.ts'
 import { formatDurationMs } from '../../../base/duration.ts'
 import { anonymousAccessorId, unknownAccessorId } from '../../../base/failure.ts'
@@ -7,23 +8,6 @@ import { CliError } from '../../cli-error.ts'
 import { columns } from '../../columns.ts'
 import { wholeId } from './ids.ts'
 import { recordCommand } from './record-command.ts'
-
-/** A server of 0.11.0 sends none of the optional fields but `Namespace`. */
-interface Denial {
-  readonly AccessorID: string
-  readonly Description?: string
-  readonly Resource: string
-  readonly Access: string
-  readonly Segment: string
-  readonly Namespace?: string
-  readonly Prefix?: boolean
-  readonly Hidden?: boolean
-  readonly Result?: string
-  readonly Count: number
-  readonly LastSeen?: string
-  readonly Hosts?: readonly string[]
-  readonly Command?: string
-}
 
 export const denials = recordCommand({
   purpose:
@@ -45,12 +29,10 @@ export const denials = recordCommand({
   errorPrefix: 'Error listing denials',
   async find({ flags: { 'accessor-id': id, node, since }, api }) {
     const accessor = id && id !== unknownAccessorId ? await wholeId(api, 'token', id) : id
-    const { body, headers } = await api
-      .send('GET', '/v1/internal/acl/denials', {
-        query: { accessor, node, since },
-      })
+    const { json, headers } = await api
+      .send('GET /v1/internal/acl/denials', { query: { accessor, node, since } })
       .catch(withoutTrialAdvice)
-    return { rows: api.read<readonly Denial[]>(body), footer: coverage(headers) }
+    return { rows: json(), footer: coverage(headers) }
   },
   text: ({ rows, footer }) => `${rows.length === 0 ? 'No denials.' : table(rows)}\n${footer}`.trimEnd(),
   json({ rows, footer }, cli) {
@@ -67,6 +49,7 @@ function withoutTrialAdvice(error: unknown): never {
   )
 }
 
+/** A server of 0.11.0 sends none of the optional fields but `Segment` and `Namespace`. */
 function table(found: readonly Denial[]): string {
   const rows = found.map((row) => [
     row.LastSeen ? age(row.LastSeen) : '',
@@ -103,7 +86,7 @@ function tokenText({ AccessorID, Description }: Denial): string {
   return `${id} (${isLong ? `${Description.slice(0, descriptionLengthMax - 1)}…` : Description})`
 }
 
-function missingText({ Resource, Access, Segment, Namespace, Prefix, Hidden }: Denial): string {
+function missingText({ Resource, Access, Segment = '', Namespace, Prefix, Hidden }: Denial): string {
   if (Resource === '') return ''
   const name = Hidden ? ` ${Segment}` : Segment === '' && !Prefix ? '' : ` ${JSON.stringify(Segment)}`
   return `${Resource}${Prefix ? '_prefix' : ''}:${Access}${name}${Namespace ? ` in ${Namespace}` : ''}`

@@ -1,24 +1,8 @@
 /** Formats a token with the rules of all its policies, like Consul. */
+import type { ExpandedToken, Link, Policy, Role } from '../../../../sdk/src/gen/api.ts'
 import { fillIn, policyTemplate } from '../../../access/templates.ts'
-import type {
-  Grants,
-  Link,
-  NodeIdentity,
-  Policy,
-  Role,
-  ServiceIdentity,
-  TemplatedPolicy,
-  Token,
-} from './records.ts'
+import type { Grants, NodeIdentity, ServiceIdentity, TemplatedPolicy } from './records.ts'
 import { places, tokenHead } from './text.ts'
-
-export interface ExpandedToken extends Token {
-  readonly ExpandedPolicies: readonly Policy[] | null
-  readonly ExpandedRoles: readonly Role[] | null
-  readonly AgentACLDefaultPolicy: string
-  readonly AgentACLDownPolicy: string
-  readonly ResolvedByAgent: string
-}
 
 const tab = '\t'
 

@@ -1,4 +1,5 @@
 /** Writes the policy of `acl grant`, and checks what its tokens may do afterwards. */
+import type { Policy, Token } from '../../../../sdk/src/gen/api.ts'
 import { narrowedRule, withRights, type Right } from '../../../access/added-rules.ts'
 import { isBuiltIn } from '../../../access/built-in.ts'
 import { explain } from '../../../access/explain.ts'
@@ -8,17 +9,16 @@ import { ruleText } from '../../../access/rule.ts'
 import { defaultNamespace } from '../../../domain/namespace.ts'
 import { exactText } from '../../../formats/exact-json.ts'
 import { printable } from '../../../formats/printable.ts'
-import type { AgentApi, Query } from '../../agent-api.ts'
+import type { AgentApi } from '../../agent-api.ts'
 import { CliError } from '../../cli-error.ts'
 import type { CliEnvironment } from '../../environment.ts'
-import { printWarnings } from '../../warnings.ts'
-import type { Policy, Token } from './records.ts'
+import { callAndWarn } from '../../warnings.ts'
 
 export interface Grant {
   readonly api: AgentApi
   readonly cli: CliEnvironment
   /** Selects the primary datacenter. A replica of the policy may be old, and has indexes of its own. */
-  readonly inPrimary: Query
+  readonly inPrimary: { readonly dc?: string }
   readonly policyName: string
   readonly mark: string
   readonly namespace: string | undefined
@@ -36,8 +36,10 @@ export interface Plan {
 
 export async function planOf(grant: Grant): Promise<Plan> {
   const { api, inPrimary, policyName, mark, namespace = defaultNamespace, others } = grant
-  const found = await api.send('GET', `/v1/acl/policy/name/${policyName}`, { query: inPrimary, accept: 404 })
-  const before = found.status === 200 ? api.read<Policy>(found.body) : undefined
+  const before = await api.find('GET /v1/acl/policy/name/{name}', {
+    path: { name: policyName },
+    query: inPrimary,
+  })
   if (before && !before.Description.startsWith(mark))
     throw new CliError(
       `The policy ${before.Name} exists, but its description does not begin with "${mark}"; rename it, or edit it with 'proconsul acl policy update'`,
@@ -76,18 +78,21 @@ const attemptsMax = 50
 
 /** `policy` is undefined if a token needs no further rule, and so no policy. */
 export async function savePolicy(grant: Grant): Promise<Plan & { readonly policy: Policy | undefined }> {
-  const { api, cli, inPrimary, policyName, mark } = grant
+  const { inPrimary, policyName, mark } = grant
   for (let attempt = 1; ; attempt++) {
     const { before, rules } = await planOf(grant)
     if (rules === (before?.Rules ?? '')) return { before, rules, policy: before }
     const { Name = policyName, Description = `${mark} it keeps your edits`, Datacenters } = before ?? {}
     try {
-      const response = await api.send('PUT', before ? `/v1/acl/policy/${before.ID}` : '/v1/acl/policy', {
-        query: { ...inPrimary, cas: before?.ModifyIndex },
-        body: exactText({ Name, Description, Datacenters, Rules: rules }),
-      })
-      printWarnings(cli, response)
-      return { before, rules, policy: api.read<Policy>(response.body) }
+      const body = { Name, Description, Datacenters, Rules: rules }
+      const policy = await (before
+        ? callAndWarn(grant, 'PUT /v1/acl/policy/{id}', {
+            path: { id: before.ID },
+            query: { ...inPrimary, cas: before.ModifyIndex },
+            body,
+          })
+        : callAndWarn(grant, 'PUT /v1/acl/policy', { query: inPrimary, body }))
+      return { before, rules, policy }
     } catch (error) {
       if (attempt === attemptsMax || !(error instanceof CliError)) throw error
       // Consul's status for a name that is taken is 500, like that of other mistakes. Only the policy tells.
@@ -112,10 +117,15 @@ function parsed({ ID, Name, Rules }: PolicyText): NamedPolicy {
 
 /** The token's policies besides this one. Those for only some datacenters prove nothing. */
 export async function otherPolicies(api: AgentApi, accessorId: string, name: string): Promise<NamedPolicy[]> {
-  const token = await api.get<{ ExpandedPolicies: Policy[] }>(`/v1/acl/token/${accessorId}`, {
-    expanded: true,
+  const token = await api.call('GET /v1/acl/token/{accessor}', {
+    path: { accessor: accessorId },
+    query: {
+      expanded: true,
+    },
   })
-  return token.ExpandedPolicies.filter((each) => each.Name !== name && !each.Datacenters?.length).map(parsed)
+  return (token.ExpandedPolicies ?? [])
+    .filter((each) => each.Name !== name && !each.Datacenters?.length)
+    .map(parsed)
 }
 
 /** Logins create thousands of tokens, but few combinations of policies. */
@@ -127,9 +137,9 @@ async function otherPoliciesByToken(
   { ID, Name }: PolicyText,
 ): Promise<ReadonlyMap<string, readonly NamedPolicy[]>> {
   if (ID === '') return new Map()
-  const roles = await api.get<readonly { ID: string }[]>('/v1/acl/roles', { policy: ID })
+  const roles = await api.call('GET /v1/acl/roles', { query: { policy: ID } })
   const queries = [{ policy: ID }, ...roles.slice(0, tokensCheckedMax).map((each) => ({ role: each.ID }))]
-  const tokens = await Promise.all(queries.map((query) => api.get<Token[]>('/v1/acl/tokens', query)))
+  const tokens = await Promise.all(queries.map((query) => api.call('GET /v1/acl/tokens', { query })))
   const kinds = Map.groupBy(tokens.flat(), (each) =>
     exactText([
       each.Policies,

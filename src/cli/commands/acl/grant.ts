@@ -1,5 +1,6 @@
 /** `acl grant`: the rights of an application in one command. */
 import { existsSync } from 'node:fs'
+import type { Policy } from '../../../../sdk/src/gen/api.ts'
 import { isApplicationName, markOf, policyNameOf } from '../../../access/grant-command.ts'
 import { printable } from '../../../formats/printable.ts'
 import { parseFlags, type FlagTable } from '../../../config/flags.ts'
@@ -8,12 +9,11 @@ import { CliError } from '../../cli-error.ts'
 import { columns } from '../../columns.ts'
 import { agentCommand, type Call, type Command } from '../../command.ts'
 import { inDefaultNamespace } from '../../namespaces.ts'
-import { putAndWarn } from '../../warnings.ts'
+import { callAndWarn } from '../../warnings.ts'
 import { writeSecretFile } from '../../new-file.ts'
 import { otherPolicies, overridden, planOf, savePolicy, type Grant, type PolicyText } from './grant-policy.ts'
 import { basicGroups, flagGroups, rightFlags, warningsFor, type Group } from './grant-rights.ts'
 import { wholeId } from './ids.ts'
-import type { Policy, Token } from './records.ts'
 
 const flags = {
   ...rightFlags,
@@ -123,7 +123,7 @@ async function targetOf(
   // Policies and tokens belong to no namespace. This also finds out whether the agent has a default one.
   const api = await inDefaultNamespace(asGiven)
   const { namespace } = asGiven
-  const { SourceDatacenter } = await api.get<{ SourceDatacenter: string }>('/v1/acl/replication')
+  const { SourceDatacenter } = await api.call('GET /v1/acl/replication')
   const common = { api, cli, namespace, inPrimary: SourceDatacenter ? { dc: SourceDatacenter } : {} }
   if (name !== undefined)
     return {
@@ -139,13 +139,18 @@ async function targetOf(
 }
 
 async function attach(grant: Grant, accessorId: string, { ID }: Policy): Promise<void> {
-  const path = `/v1/acl/token/${accessorId}`
-  const near = await grant.api.get<Token>(path)
+  const path = { accessor: accessorId }
+  const near = await grant.api.call('GET /v1/acl/token/{accessor}', { path })
   // Writing back an old replica would undo the edits since.
-  const token = near.Local ? near : await grant.api.get<Token>(path, grant.inPrimary)
+  const token = near.Local
+    ? near
+    : await grant.api.call('GET /v1/acl/token/{accessor}', { path, query: grant.inPrimary })
   const { Policies = [] } = token
   if (!Policies.some((each) => each.ID === ID))
-    await putAndWarn(grant, path, { ...token, Policies: [...Policies, { ID }] })
+    await callAndWarn(grant, 'PUT /v1/acl/token/{accessor}', {
+      path,
+      body: { ...token, Policies: [...Policies, { ID }] },
+    })
 }
 
 /** Resolves with the exit code. */
@@ -177,9 +182,11 @@ function summary({ namespace }: Grant, { before, policy, groups }: Outcome): str
 async function createToken(grant: Grant, name: string, { ID }: Policy, file: string): Promise<string> {
   const { api, cli, namespace } = grant
   const Description = namespace === undefined ? name : `${name} in ${namespace}`
-  const { AccessorID, SecretID } = await putAndWarn<Token>(grant, '/v1/acl/token', {
-    Description,
-    Policies: [{ ID }],
+  const { AccessorID, SecretID } = await callAndWarn(grant, 'PUT /v1/acl/token', {
+    body: {
+      Description,
+      Policies: [{ ID }],
+    },
   })
   const token = `token ${AccessorID.slice(0, 8)}`
   if (file === '-') {
@@ -189,7 +196,7 @@ async function createToken(grant: Grant, name: string, { ID }: Policy, file: str
   try {
     writeSecretFile(file, `${SecretID}\n`)
   } catch (error) {
-    await api.send('DELETE', `/v1/acl/token/${AccessorID}`)
+    await api.send('DELETE /v1/acl/token/{accessor}', { path: { accessor: AccessorID } })
     throw error
   }
   return `Wrote ${token} to ${file} (mode 0600).`

@@ -1,5 +1,6 @@
 /** Flags for the permissions of a token or a role. */
 import { readFileSync } from 'node:fs'
+import type { Link } from '../../../../sdk/src/gen/api.ts'
 import type { FlagTable, FlagValues } from '../../../config/flags.ts'
 import { buildHcl } from '../../../formats/hcl.ts'
 import { buildJson, keepMembers, Members } from '../../../formats/members.ts'
@@ -7,7 +8,7 @@ import { decodeText, parseJson } from '../../../formats/text.ts'
 import type { AgentApi } from '../../agent-api.ts'
 import { CliError } from '../../cli-error.ts'
 import { wholeId } from './ids.ts'
-import type { Grants, Link, NodeIdentity, ServiceIdentity, TemplatedPolicy } from './records.ts'
+import type { Grants, NodeIdentity, ServiceIdentity, TemplatedPolicy } from './records.ts'
 
 export const grantFlags = {
   'policy-id': {

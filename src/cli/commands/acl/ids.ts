@@ -4,7 +4,7 @@ import { CliError } from '../../cli-error.ts'
 
 interface Kind {
   readonly name: string
-  readonly list: string
+  readonly list: `GET /v1/acl/${'tokens' | 'policies' | 'roles' | 'binding-rules'}`
   /** Aliases for fixed IDs. */
   readonly fixed?: Readonly<Record<string, string>>
 }
@@ -12,19 +12,19 @@ interface Kind {
 const kinds = {
   token: {
     name: 'token',
-    list: '/v1/acl/tokens',
+    list: 'GET /v1/acl/tokens',
     fixed: { anonymous: '00000000-0000-0000-0000-000000000002' },
   },
   policy: {
     name: 'policy',
-    list: '/v1/acl/policies',
+    list: 'GET /v1/acl/policies',
     fixed: {
       'global-management': '00000000-0000-0000-0000-000000000001',
       'builtin/global-read-only': '00000000-0000-0000-0000-000000000002',
     },
   },
-  role: { name: 'role', list: '/v1/acl/roles' },
-  rule: { name: 'rule', list: '/v1/acl/binding-rules' },
+  role: { name: 'role', list: 'GET /v1/acl/roles' },
+  rule: { name: 'rule', list: 'GET /v1/acl/binding-rules' },
 } as const satisfies Readonly<Record<string, Kind>>
 
 const idLength = 36
@@ -35,8 +35,10 @@ export async function wholeId(api: AgentApi, kind: IdKind, typed: string): Promi
   const { name, list, fixed = {} }: Kind = kinds[kind]
   if (Object.hasOwn(fixed, typed)) return fixed[typed] as string
   if (typed.length === idLength) return typed
-  const all = await api.get<readonly { readonly ID?: string; readonly AccessorID?: string }[]>(list)
-  const found = all.map(({ ID, AccessorID }) => AccessorID ?? ID ?? '').filter((id) => id.startsWith(typed))
+  const all = await api.call(list)
+  const found = all
+    .map((each) => ('AccessorID' in each ? each.AccessorID : each.ID))
+    .filter((id) => id.startsWith(typed))
   if (found.length > 1) {
     throw new CliError(
       `Partial ${name} ID is not unique: ${found.length} begin with ${typed}; use a longer prefix`,

@@ -1,21 +1,20 @@
+import type { Policy, PolicyInput, PolicySummary } from '../../../../sdk/src/gen/api.ts'
 import type { FlagTable } from '../../../config/flags.ts'
 import { CliError } from '../../cli-error.ts'
-import { putAndWarn } from '../../warnings.ts'
+import { callAndWarn } from '../../warnings.ts'
 import { readText } from '../kv-put.ts'
 import { recordCommand } from './record-command.ts'
-import type { Policy } from './records.ts'
 import { policiesText, policyText } from './text.ts'
-import { deleteCommand, listCommand, pathOf, readCommand, type RecordKind } from './crud-commands.ts'
+import { deleteCommand, listCommand, readRecord, readCommand, type RecordKind } from './crud-commands.ts'
 
-const path = '/v1/acl/policy'
-
-const policy: RecordKind<Policy> = {
+const policy: RecordKind<Policy, PolicySummary> = {
   noun: 'policy',
   plural: 'policies',
-  path,
-  listPath: '/v1/acl/policies',
   ids: 'policy',
-  byName: '/name/',
+  byId: (api, id) => api.call('GET /v1/acl/policy/{id}', { path: { id } }),
+  byName: (api, name) => api.call('GET /v1/acl/policy/name/{name}', { path: { name } }),
+  list: (api) => api.call('GET /v1/acl/policies'),
+  remove: (api, id) => api.send('DELETE /v1/acl/policy/{id}', { path: { id } }),
   deletes: 'Tokens and roles that use it lose its permissions.',
   text: policyText,
   listText: policiesText,
@@ -52,7 +51,7 @@ export const policyCreate = recordCommand({
       Datacenters: flags['valid-datacenter'],
       Rules: await readText(flags.rules, cli),
     }
-    return putAndWarn<Policy>({ api, cli }, path, body)
+    return callAndWarn({ api, cli }, 'PUT /v1/acl/policy', { body })
   },
   text: policyText,
 })
@@ -72,7 +71,7 @@ export const policyUpdate = recordCommand({
   },
   errorPrefix: 'Error updating policy',
   async find({ flags, api, cli }) {
-    const before = await api.get<Policy>(await pathOf(policy, api, flags))
+    const before = await readRecord(policy, api, flags)
     const { Name, Description, Datacenters, Rules }: Partial<Policy> = flags['no-merge'] ? {} : before
     const body = {
       ID: before.ID,
@@ -81,7 +80,10 @@ export const policyUpdate = recordCommand({
       Datacenters: flags['valid-datacenter'] ?? Datacenters,
       Rules: flags.rules === undefined ? Rules : await readText(flags.rules, cli),
     }
-    return putAndWarn<Policy>({ api, cli }, `${path}/${before.ID}`, body)
+    return callAndWarn({ api, cli }, 'PUT /v1/acl/policy/{id}', {
+      path: { id: before.ID },
+      body: body as PolicyInput,
+    })
   },
   text: policyText,
 })

@@ -1,19 +1,6 @@
 import { pairLines } from '../../columns.ts'
 import { recordCommand } from './record-command.ts'
 
-interface Status {
-  readonly Enabled: boolean
-  readonly Running: boolean
-  readonly SourceDatacenter: string
-  readonly ReplicationType: string
-  readonly ReplicatedIndex: number
-  readonly ReplicatedRoleIndex: number
-  readonly ReplicatedTokenIndex: number
-  readonly LastSuccess: string
-  readonly LastError: string
-  readonly LastErrorMessage: string
-}
-
 const never = '0001-01-01T00:00:00Z'
 const time = (text: string): string => (text === never ? 'never' : text)
 
@@ -23,7 +10,7 @@ export const replication = recordCommand({
   examples: [['Of another datacenter', '-datacenter=west']],
   flags: {},
   errorPrefix: 'Error reading the replication status',
-  find: ({ api }) => api.get<Status>('/v1/acl/replication'),
+  find: ({ api }) => api.call('GET /v1/acl/replication'),
   text(status) {
     if (!status.Enabled)
       return 'Nothing is replicated: this is the primary datacenter, or access control is off there'

@@ -1,5 +1,6 @@
+import type { Role, RoleInput } from '../../../../sdk/src/gen/api.ts'
 import { CliError } from '../../cli-error.ts'
-import { putAndWarn } from '../../warnings.ts'
+import { callAndWarn } from '../../warnings.ts'
 import {
   changedTemplates,
   grantFlags,
@@ -11,19 +12,17 @@ import {
 } from './grants.ts'
 import { wholeId } from './ids.ts'
 import { recordCommand } from './record-command.ts'
-import type { Role } from './records.ts'
 import { rolesText, roleText } from './text.ts'
 import { deleteCommand, listCommand, readCommand, type RecordKind } from './crud-commands.ts'
-
-const path = '/v1/acl/role'
 
 const role: RecordKind<Role> = {
   noun: 'role',
   plural: 'roles',
-  path,
-  listPath: '/v1/acl/roles',
   ids: 'role',
-  byName: '/name/',
+  byId: (api, id) => api.call('GET /v1/acl/role/{id}', { path: { id } }),
+  byName: (api, name) => api.call('GET /v1/acl/role/name/{name}', { path: { name } }),
+  list: (api) => api.call('GET /v1/acl/roles'),
+  remove: (api, id) => api.send('DELETE /v1/acl/role/{id}', { path: { id } }),
   deletes: 'Tokens that use it lose its permissions.',
   text: roleText,
   listText: rolesText,
@@ -57,7 +56,7 @@ export const roleCreate = recordCommand({
       )
     }
     const body = { Name: flags.name, Description: flags.description, ...grants, TemplatedPolicies: templates }
-    return putAndWarn<Role>({ api, cli }, path, body)
+    return callAndWarn({ api, cli }, 'PUT /v1/acl/role', { body })
   },
   text: roleText,
 })
@@ -81,7 +80,7 @@ export const roleUpdate = recordCommand({
   async find({ flags, api, cli }) {
     if (!flags.id) throw new CliError('Cannot update a role without specifying the -id parameter')
     const id = await wholeId(api, 'role', flags.id)
-    const before = await api.get<Role>(`${path}/${id}`)
+    const before = await api.call('GET /v1/acl/role/{id}', { path: { id } })
     const grants = await grantsOf(api, flags)
     const kept: Partial<Role> = flags['no-merge'] ? {} : before
     const body = {
@@ -93,7 +92,7 @@ export const roleUpdate = recordCommand({
       Roles: undefined,
       TemplatedPolicies: changedTemplates(kept.TemplatedPolicies, flags),
     }
-    return putAndWarn<Role>({ api, cli }, `${path}/${id}`, body)
+    return callAndWarn({ api, cli }, 'PUT /v1/acl/role/{id}', { path: { id }, body: body as RoleInput })
   },
   text: roleText,
 })

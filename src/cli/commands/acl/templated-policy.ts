@@ -1,11 +1,7 @@
-import type { TemplatedPolicy } from '../../../../sdk/src/index.ts'
 import { CliError } from '../../cli-error.ts'
 import { templatedPolicies } from './grants.ts'
 import { recordCommand } from './record-command.ts'
-import type { Policy } from './records.ts'
 import { policyText } from './text.ts'
-
-type Template = TemplatedPolicy & { readonly Description: string }
 
 export const templatedPolicyList = recordCommand({
   purpose: 'Lists the templated policies, which contain rules for common use cases.',
@@ -13,7 +9,7 @@ export const templatedPolicyList = recordCommand({
   examples: [['With their rules, for scripts', '-format=json']],
   flags: {},
   errorPrefix: 'Failed to retrieve the templated policies list',
-  find: ({ api }) => api.get<Readonly<Record<string, Template>>>('/v1/acl/templated-policies'),
+  find: ({ api }) => api.call('GET /v1/acl/templated-policies'),
   text: (found) =>
     Object.values(found)
       .map(({ TemplateName }) => `${TemplateName}\n`)
@@ -36,7 +32,7 @@ export const templatedPolicyRead = recordCommand({
   errorPrefix: 'Error reading templated policy',
   async find({ flags, api }) {
     if (!flags.name) throw new CliError('Must specify the -name parameter')
-    return api.get<Template>(`/v1/acl/templated-policy/name/${flags.name}`)
+    return api.call('GET /v1/acl/templated-policy/name/{name}', { path: { name: { encoded: flags.name } } })
   },
   text({ TemplateName: name, Description, Schema, Template }, withMeta) {
     const [meaning, example] = variables[name] ?? []
@@ -71,9 +67,10 @@ export const templatedPolicyPreview = recordCommand({
     const [policy, ...more] = found
     if (!policy || more.length > 0)
       throw new CliError('Can only preview a single templated policy at a time.')
-    const call = { body: JSON.stringify(policy.TemplateVariables ?? {}) }
-    const { body } = await api.send('POST', `/v1/acl/templated-policy/preview/${policy.TemplateName}`, call)
-    return api.read<Policy>(body)
+    return api.call('POST /v1/acl/templated-policy/preview/{name}', {
+      path: { name: { encoded: policy.TemplateName } },
+      body: policy.TemplateVariables ?? {},
+    })
   },
   text: policyText,
 })

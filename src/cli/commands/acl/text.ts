@@ -1,15 +1,15 @@
 /** Records as text, line by line as Consul prints them. */
-import { pairLines } from '../../columns.ts'
 import type {
   AuthMethod,
   BindingRule,
-  Grants,
   Link,
   Policy,
+  PolicySummary,
   Role,
-  TemplatedPolicy,
   Token,
-} from './records.ts'
+} from '../../../../sdk/src/gen/api.ts'
+import { pairLines } from '../../columns.ts'
+import type { Grants, TemplatedPolicy, Variables } from './records.ts'
 
 type Pair = readonly [name: string, value: unknown]
 
@@ -58,7 +58,7 @@ export function policyText(policy: Policy, withMeta: boolean): string {
   return `${joined(pairLines([['ID', policy.ID], ['Name', policy.Name], ...aboutPolicy(policy, withMeta)], 13))}Rules:\n${policy.Rules}`
 }
 
-function aboutPolicy(policy: Omit<Policy, 'Rules'>, withMeta: boolean): Pair[] {
+function aboutPolicy(policy: Policy | PolicySummary, withMeta: boolean): Pair[] {
   const { Description, Datacenters } = policy
   return [
     ['Description', Description],
@@ -67,7 +67,7 @@ function aboutPolicy(policy: Omit<Policy, 'Rules'>, withMeta: boolean): Pair[] {
   ]
 }
 
-export function policiesText(policies: readonly Omit<Policy, 'Rules'>[], withMeta: boolean): string {
+export function policiesText(policies: readonly PolicySummary[], withMeta: boolean): string {
   return entries(policies, (policy) => [policy.Name, [['ID', policy.ID], ...aboutPolicy(policy, withMeta)]])
 }
 
@@ -124,7 +124,8 @@ export function bindingRulesText(rules: readonly BindingRule[], withMeta: boolea
 }
 
 function aboutRule(rule: BindingRule, withMeta: boolean, indent: string): Pair[] {
-  const variable = rule.BindVars?.Name ?? rule.BindVars?.name
+  const { Name, name }: Variables = rule.BindVars ?? {}
+  const variable = Name ?? name
   return [
     ['AuthMethod', rule.AuthMethod],
     ['Description', rule.Description],

@@ -1,10 +1,11 @@
+import type { ExpandedToken } from '../../../../sdk/src/gen/api.ts'
 import type { FlagTable, FlagValues } from '../../../config/flags.ts'
 import { formatDurationMs } from '../../../base/duration.ts'
 import { clusterFlags, type AgentApi } from '../../agent-api.ts'
 import { agentCommand } from '../../command.ts'
 import { CliError } from '../../cli-error.ts'
-import { putAndWarn } from '../../warnings.ts'
-import { expandedText, type ExpandedToken } from './expanded-text.ts'
+import { callAndWarn } from '../../warnings.ts'
+import { expandedText } from './expanded-text.ts'
 import {
   changedTemplates,
   grantFlags,
@@ -18,10 +19,8 @@ import {
 } from './grants.ts'
 import { wholeId } from './ids.ts'
 import { expectNoArguments, recordCommand } from './record-command.ts'
-import type { Grants, Token } from './records.ts'
+import type { Grants } from './records.ts'
 import { tokensText, tokenText } from './text.ts'
-
-const path = '/v1/acl/token'
 
 const which = {
   'accessor-id': {
@@ -78,7 +77,7 @@ export const tokenCreate = recordCommand({
       ...grants,
       ...(ttlMs !== undefined && { ExpirationTTL: formatDurationMs(ttlMs) }),
     }
-    return putAndWarn<Token>({ api, cli }, path, body)
+    return callAndWarn({ api, cli }, 'PUT /v1/acl/token', { body })
   },
   text: tokenText,
 })
@@ -128,14 +127,14 @@ export const tokenUpdate = recordCommand({
   errorPrefix: 'Failed to update token',
   async find({ flags, api, cli }) {
     const id = await accessorId(api, flags)
-    const before = await api.get<Token>(`${path}/${id}`)
+    const before = await api.call('GET /v1/acl/token/{accessor}', { path: { accessor: id } })
     const body = {
       ...before,
       Description: flags.description ?? before.Description,
       ...(await changedGrants(api, before, flags)),
       TemplatedPolicies: changedTemplates(before.TemplatedPolicies, flags),
     }
-    return putAndWarn<Token>({ api, cli }, `${path}/${id}`, body)
+    return callAndWarn({ api, cli }, 'PUT /v1/acl/token/{accessor}', { path: { accessor: id }, body })
   },
   text: tokenText,
 })
@@ -166,8 +165,11 @@ export const tokenClone = recordCommand({
   flags: { ...which, description },
   errorPrefix: 'Error cloning token',
   find: async ({ flags, api, cli }) =>
-    putAndWarn<Token>({ api, cli }, `${path}/${await accessorId(api, flags)}/clone`, {
-      Description: flags.description,
+    callAndWarn({ api, cli }, 'PUT /v1/acl/token/{accessor}/clone', {
+      path: { accessor: await accessorId(api, flags) },
+      body: {
+        Description: flags.description,
+      },
     }),
   text: tokenText,
 })
@@ -185,14 +187,17 @@ export const tokenRead = recordCommand({
     expanded: { kind: 'boolean', help: 'Also print the rules of its policies and roles' },
   },
   errorPrefix: 'Error reading token',
-  async find({ flags, api }): Promise<Token | ExpandedToken> {
+  async find({ flags, api }): Promise<ExpandedToken> {
     if (flags.self && flags.expanded) {
       throw new CliError(
         'Cannot use both -expanded and -self. Instead, use -expanded and -accessor-id=<accessor id>.',
       )
     }
-    if (flags.self) return api.get<Token>(`${path}/self`)
-    return api.get<Token>(`${path}/${await accessorId(api, flags)}`, { expanded: flags.expanded })
+    if (flags.self) return api.call('GET /v1/acl/token/self')
+    return api.call('GET /v1/acl/token/{accessor}', {
+      path: { accessor: await accessorId(api, flags) },
+      query: { expanded: flags.expanded },
+    })
   },
   text: (token, withMeta) =>
     'ResolvedByAgent' in token ? expandedText(token, withMeta) : tokenText(token, withMeta),
@@ -204,7 +209,7 @@ export const tokenList = recordCommand({
   examples: [['For programs', '-format=json']],
   flags: {},
   errorPrefix: 'Failed to retrieve the token list',
-  find: ({ api }) => api.get<readonly Token[]>('/v1/acl/tokens'),
+  find: ({ api }) => api.call('GET /v1/acl/tokens'),
   text: tokensText,
 })
 
@@ -218,8 +223,10 @@ export const tokenDelete = agentCommand({
     expectNoArguments({ args })
     const id = await accessorId(api, flags)
     // The deletion reports whatever makes this read fail.
-    const token = await api.get<Token>(`${path}/${id}`).catch(() => undefined)
-    await api.send('DELETE', `${path}/${id}`)
+    const token = await api
+      .call('GET /v1/acl/token/{accessor}', { path: { accessor: id } })
+      .catch(() => undefined)
+    await api.send('DELETE /v1/acl/token/{accessor}', { path: { accessor: id } })
     cli.print(`Token "${id}" deleted successfully\n`)
     if (token?.Description.startsWith(hostTokenPrefix)) cli.printError(hostTokenNote)
   },

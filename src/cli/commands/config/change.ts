@@ -1,13 +1,12 @@
-import type { ApiResponse } from '../../../api/client/client.ts'
-import { exactText } from '../../../formats/exact-json.ts'
+import type { BodyOf } from '../../../../sdk/src/transport/request.ts'
 import { printable } from '../../../formats/printable.ts'
 import type { FlagValues } from '../../../config/flags.ts'
 import { entryLabel } from '../../../features/mesh/entries/entry.ts'
-import { clusterFlags, type AgentApi } from '../../agent-api.ts'
+import { clusterFlags, type AgentApi, type Answer } from '../../agent-api.ts'
 import { agentCommand } from '../../command.ts'
 import { CliError } from '../../cli-error.ts'
 import { printWarnings } from '../../warnings.ts'
-import { entryPath, readEntryFiles, type EntryFile, type EntryName } from './files.ts'
+import { readEntryFiles, type EntryFile, type EntryName } from './files.ts'
 
 const commonFlags = {
   cas: { kind: 'boolean', help: 'Change one entry only if it still has the index of -modify-index' },
@@ -40,8 +39,8 @@ export const write = agentCommand({
           api,
           entries.map(({ json }) => ({ Set: json })),
         )
-      : await api.send('PUT', '/v1/config', { query: { cas }, body: exactText(only.json) })
-    if (api.read(response.body) !== true)
+      : await api.send('PUT /v1/config', { query: { cas }, body: only.json })
+    if (response.json() !== true)
       throw new CliError(`Config entry not updated: ${labelOf(only)}; ${casRemedy(cas)}`)
     for (const entry of entries) cli.print(`Config entry written: ${labelOf(entry)}\n`)
     printWarnings(cli, response)
@@ -85,8 +84,8 @@ export const remove = agentCommand({
           api,
           entries.map((entry) => ({ Delete: { Kind: entry.kind, Name: entry.name } })),
         )
-      : await api.send('DELETE', entryPath(only), { query: { cas } })
-    if (api.read(response.body) === false)
+      : await api.send('DELETE /v1/config/{kind}/{name}', { path: only, query: { cas } })
+    if (response.json() === false)
       throw new CliError(`Config entry not deleted: ${labelOf(only)}; ${casRemedy(cas)}`)
     for (const entry of entries) cli.print(`Config entry deleted: ${labelOf(entry)}\n`)
     printWarnings(cli, response)
@@ -104,8 +103,11 @@ function casRemedy(cas: number | undefined): string {
   return `${cas ? `its ModifyIndex is not ${cas}` : 'it exists'}; 'config read' shows the current one`
 }
 
-async function sendBatch(api: AgentApi, operations: readonly object[]): Promise<ApiResponse> {
-  const response = await api.send('PUT', '/v1/config-batch', { body: exactText(operations), accept: 404 })
+async function sendBatch(
+  api: AgentApi,
+  operations: BodyOf<'PUT /v1/config-batch'>,
+): Promise<Answer<boolean>> {
+  const response = await api.send('PUT /v1/config-batch', { body: operations, accept: 404 })
   if (response.status === 200) return response
   throw new CliError(
     'Nothing was changed: the agent runs Consul, which takes one entry at a time. ' +

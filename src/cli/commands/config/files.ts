@@ -1,6 +1,7 @@
 /** Reads config entries from files. The agent decodes them, so that Consul's own kinds reach Consul unchanged. */
 import { readdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
+import type { ConfigEntry } from '../../../../sdk/src/gen/api.ts'
 import { parseExact } from '../../../formats/exact-json.ts'
 import { parseHcl } from '../../../formats/hcl.ts'
 import { withoutTrailingCommas } from '../../../formats/members.ts'
@@ -16,14 +17,11 @@ export interface EntryName {
 }
 
 export interface EntryFile extends EntryName {
-  readonly json: unknown
+  /** The agent validates it. */
+  readonly json: ConfigEntry
 }
 
 const onlyNames: Readonly<Record<string, string>> = { mesh: 'mesh', 'proxy-defaults': 'global' }
-
-export function entryPath({ kind, name }: EntryName): string {
-  return `/v1/config/${encodeURIComponent(kind)}/${encodeURIComponent(name)}`
-}
 
 /** `-` is standard input. A directory stands for the `.hcl` and `.json` files in it. */
 export async function readEntryFiles(
@@ -80,7 +78,11 @@ function entryIn(bytes: Buffer, source: string): EntryFile {
     const [kind, name] = [memberOf(json, 'kind'), memberOf(json, 'name')]
     if (typeof kind !== 'string') throw new SyntaxError('it must be one entry, with a Kind at the top level')
     const given = typeof name === 'string' || typeof name === 'number' ? String(name) : ''
-    return { kind, name: given || (Object.hasOwn(onlyNames, kind) ? (onlyNames[kind] as string) : ''), json }
+    return {
+      kind,
+      name: given || (Object.hasOwn(onlyNames, kind) ? (onlyNames[kind] as string) : ''),
+      json: json as ConfigEntry,
+    }
   } catch (error) {
     throw new CliError(`Failed to decode config entry input: ${source}: ${(error as Error).message}`)
   }

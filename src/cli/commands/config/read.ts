@@ -3,7 +3,6 @@ import { printable } from '../../../formats/printable.ts'
 import { clusterFlags } from '../../agent-api.ts'
 import { agentCommand } from '../../command.ts'
 import { CliError } from '../../cli-error.ts'
-import { entryPath } from './files.ts'
 
 const kindFlag = {
   kind: 'text',
@@ -24,7 +23,7 @@ export const read = agentCommand({
   async run({ flags: { kind, name }, api, cli }) {
     if (!kind) throw new CliError('Must specify the -kind parameter')
     if (!name) throw new CliError('Must specify the -name parameter')
-    cli.print(`${exactText(await api.get(entryPath({ kind, name })), 4)}\n`)
+    cli.print(`${exactText(await api.call('GET /v1/config/{kind}/{name}', { path: { kind, name } }), 4)}\n`)
   },
 })
 
@@ -43,10 +42,7 @@ export const list = agentCommand({
   errorPrefix: 'Error listing config entries',
   async run({ flags: { kind, filter }, api, cli }) {
     if (!kind) throw new CliError('Must specify the -kind parameter')
-    const entries = await api.get<readonly { readonly Name?: string }[]>(
-      `/v1/config/${encodeURIComponent(kind)}`,
-      { filter },
-    )
+    const entries = await api.call('GET /v1/config/{kind}', { path: { kind }, query: { filter } })
     cli.print(entries.map(({ Name = kind }) => `${printable(Name)}\n`).join(''))
   },
 })

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs'
-import { exactText } from '../../../formats/exact-json.ts'
+import type { CaConfiguration } from '../../../../sdk/src/gen/api.ts'
 import { decodeText } from '../../../formats/text.ts'
 import { isObject, type Block } from '../../../config/values.ts'
 import { clusterFlags } from '../../agent-api.ts'
@@ -8,8 +8,6 @@ import { describeJsonError } from '../../json-error.ts'
 import { CliError } from '../../cli-error.ts'
 import { printWarnings } from '../../warnings.ts'
 
-const path = '/v1/connect/ca/configuration'
-
 export const getConfig = agentCommand({
   purpose: 'Prints the CA configuration as JSON, without the private key.',
   usage: '[flags]',
@@ -17,7 +15,7 @@ export const getConfig = agentCommand({
   flags: clusterFlags,
   errorPrefix: 'Error querying CA configuration',
   async run({ api, cli }) {
-    cli.print(`${JSON.stringify(await api.get(path), undefined, '\t')}\n`)
+    cli.print(`${JSON.stringify(await api.call('GET /v1/connect/ca/configuration'), undefined, '\t')}\n`)
   },
 })
 
@@ -41,8 +39,8 @@ export const setConfig = agentCommand({
       ([name]) => !/^force_?without_?cross_?signing$/i.test(name),
     )
     const ForceWithoutCrossSigning = flags['force-without-cross-signing'] ?? false
-    const response = await api.send('PUT', path, {
-      body: exactText({ ...Object.fromEntries(fields), ForceWithoutCrossSigning }),
+    const response = await api.send('PUT /v1/connect/ca/configuration', {
+      body: { ...Object.fromEntries(fields), ForceWithoutCrossSigning } as CaConfiguration,
     })
     printWarnings(cli, response)
     cli.print('Configuration updated!\n')

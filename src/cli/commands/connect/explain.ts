@@ -1,13 +1,9 @@
+import type { Explanation } from '../../../../sdk/src/gen/api.ts'
 import { Cancellation } from '../../../base/cancellation.ts'
 import { printable } from '../../../formats/printable.ts'
 import type { Question } from '../../../features/mesh/explain/facts.ts'
-import { explainPath } from '../../../features/mesh/explain/feature.ts'
 import { gather } from '../../../features/mesh/explain/gather.ts'
-import {
-  explanationJson,
-  type ExplanationJson,
-  type FindingJson,
-} from '../../../features/mesh/explain/json.ts'
+import { explanationJson } from '../../../features/mesh/explain/json.ts'
 import { questionOf, type ExplainArguments } from '../../../features/mesh/explain/question.ts'
 import { explain as explainFacts } from '../../../features/mesh/explain/verdict.ts'
 import { systemTimers } from '../../../follow/follow.ts'
@@ -31,6 +27,8 @@ const ownFlags = {
   },
   format: { kind: 'text', value: 'FORMAT', help: 'pretty (default) or json' },
 } as const
+
+type Finding = Explanation['Findings'][number]
 
 const exitCodes = { yes: 0, no: 1, partly: 1, unknown: 2 } as const
 /** Longer than an agent needs to check the token and to explain. */
@@ -82,16 +80,16 @@ function checked(parameters: ExplainArguments): Question {
 }
 
 /** Undefined if the agent lacks the endpoint, as Consul's does. */
-async function askAgent(api: AgentApi, parameters: ExplainArguments): Promise<ExplanationJson | undefined> {
-  const { status, body } = await api.send('GET', explainPath, {
+async function askAgent(api: AgentApi, parameters: ExplainArguments): Promise<Explanation | undefined> {
+  const { status, json } = await api.send('GET /v1/agent/connect/explain', {
     query: { ...parameters },
     accept: 404,
     signal: AbortSignal.timeout(answerWithinMs),
   })
-  return status === 404 ? undefined : api.read<ExplanationJson>(body)
+  return status === 404 ? undefined : json()
 }
 
-async function explainHere(api: AgentApi, question: Question): Promise<ExplanationJson> {
+async function explainHere(api: AgentApi, question: Question): Promise<Explanation> {
   const parts = {
     ask: api.handler,
     clock: systemTimers,
@@ -101,7 +99,7 @@ async function explainHere(api: AgentApi, question: Question): Promise<Explanati
   return explanationJson(question, explainFacts(await gather(parts, question, Date.now())))
 }
 
-function asText({ Source: source, Destination: destination, Verdict, Findings }: ExplanationJson): string {
+function asText({ Source: source, Destination: destination, Verdict, Findings }: Explanation): string {
   const limit = Findings.some(({ Status }) => Status === 'unchecked') ? ', as far as this agent knows' : ''
   const headline = {
     yes: `Yes: ${source} can reach ${destination}${limit}.`,
@@ -122,7 +120,7 @@ function asText({ Source: source, Destination: destination, Verdict, Findings }:
 }
 
 /** Collapses the findings about valid certificates into one line. */
-function condensed(findings: readonly FindingJson[]): FindingJson[] {
+function condensed(findings: readonly Finding[]): Finding[] {
   const fine = findings.filter(({ Topic, Status }) => Topic === 'certificates' && Status === 'ok')
   const Message = fine.map((each) => each.Message).join('; ')
   return findings.flatMap((each) =>

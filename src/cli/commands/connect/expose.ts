@@ -1,22 +1,7 @@
+import type { IngressGatewayEntry } from '../../../../sdk/src/gen/api.ts'
 import { clusterFlags, type AgentApi } from '../../agent-api.ts'
 import { agentCommand } from '../../command.ts'
 import { CliError } from '../../cli-error.ts'
-
-interface ServiceJson {
-  readonly Name: string
-  readonly Hosts?: readonly string[] | null
-}
-
-interface ListenerJson {
-  readonly Port: number
-  readonly Protocol: string
-  readonly Services: readonly ServiceJson[] | null
-}
-
-interface GatewayJson {
-  readonly Listeners?: readonly ListenerJson[] | null
-  readonly ModifyIndex?: number
-}
 
 const quoted = JSON.stringify
 
@@ -47,11 +32,11 @@ export const expose = agentCommand({
     const [gateway, service] = [plainName(flags['ingress-gateway']), plainName(flags.service)]
     const protocol = flags.protocol?.toLowerCase() || 'tcp'
 
-    const found = await api.send('GET', `/v1/config/ingress-gateway/${encodeURIComponent(gateway)}`, {
-      accept: 404,
+    const found = await api.find('GET /v1/config/{kind}/{name}', {
+      path: { kind: 'ingress-gateway', name: gateway },
     })
-    const entry = found.status === 404 ? {} : api.read<GatewayJson>(found.body)
-    const listeners = entry.Listeners ?? []
+    const entry = found as IngressGatewayEntry | undefined
+    const listeners = entry?.Listeners ?? []
     const listener = listeners.find(({ Port }) => Port === port) ?? {
       Port: port,
       Protocol: protocol,
@@ -67,9 +52,8 @@ export const expose = agentCommand({
       cli.print(`Updating service definition for ${quoted(service)} on listener with port ${port}\n`)
     const Services = replaced(services, before, { ...before, Name: service, Hosts: host ?? null })
     const Listeners = replaced(listeners, listener, { ...listener, Services })
-    const body = JSON.stringify({ ...entry, Kind: 'ingress-gateway', Name: gateway, Listeners })
-    const written = await api.send('PUT', '/v1/config', { query: { cas: entry.ModifyIndex ?? 0 }, body })
-    if (!api.read<boolean>(written.body))
+    const body = { ...entry, Kind: 'ingress-gateway', Name: gateway, Listeners } as const
+    if (!(await api.call('PUT /v1/config', { query: { cas: entry?.ModifyIndex ?? 0 }, body })))
       throw new CliError('Ingress config entry was changed while attempting to update, please try again.')
     cli.print(`Successfully updated config entry for ingress service ${quoted(gateway)}\n`)
 
@@ -98,10 +82,10 @@ function replaced<T>(all: readonly T[], before: T | undefined, after: T): T[] {
 
 /** Returns false if an intention already allows calls. An intention with permissions is kept, because replacing it would open every path. */
 async function allow(api: AgentApi, source: string, destination: string): Promise<boolean> {
-  const [path, query] = ['/v1/connect/intentions/exact', { source, destination }]
-  const found = await api.send('GET', path, { query, accept: 404 })
-  if (found.status === 200 && api.read<{ readonly Action?: string }>(found.body).Action !== 'deny')
-    return false
-  await api.send('PUT', path, { query, body: JSON.stringify({ SourceType: 'consul', Action: 'allow' }) })
+  const query = { source, destination }
+  const found = await api.find('GET /v1/connect/intentions/exact', { query })
+  if (found && found.Action !== 'deny') return false
+  const body = { SourceType: 'consul', Action: 'allow' } as const
+  await api.send('PUT /v1/connect/intentions/exact', { query, body })
   return true
 }

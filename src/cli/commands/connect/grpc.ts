@@ -80,7 +80,7 @@ export const grpcCertificates = agentCommand({
     const { service, folder } = identityOf(flags)
     await expectDefaultNamespace(api, 'the service mesh')
     // A script that waits for the files gets an immediate error instead of retries.
-    if (flags.once) await api.get(`/v1/agent/connect/ca/leaf/${encodeURIComponent(service)}`)
+    if (flags.once) await api.call('GET /v1/agent/connect/ca/leaf/{service}', { path: { service } })
     const write = (line: string): void => cli.print(line)
     const log = openLog({
       levels: { level: 'info', areaLevels: {} },

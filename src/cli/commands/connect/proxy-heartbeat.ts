@@ -1,10 +1,11 @@
 /** `connect proxy -register`: keeps the proxy registered with the agent while it runs. */
+import type { BodyOf } from '../../../../sdk/src/transport/request.ts'
 import type { Cancellation } from '../../../base/cancellation.ts'
 import type { Logger } from '../../../base/logger.ts'
 import { pause } from '../../../base/pause.ts'
 import type { Registration } from '../../../features/mesh/watch/proxy-state.ts'
 import { systemTimers } from '../../../follow/follow.ts'
-import type { AgentApi } from '../../agent-api.ts'
+import type { AgentApi, CallOptions } from '../../agent-api.ts'
 
 const beatMs = 10_000
 const timeoutMs = 5_000
@@ -21,7 +22,7 @@ export async function keepRegistered(
   { api, log, cancellation }: Heartbeat,
 ): Promise<void> {
   const checkId = `${proxy.id}-ttl`
-  const body = JSON.stringify({
+  const body: BodyOf<'PUT /v1/agent/service/register'> = {
     Kind: proxy.kind,
     ID: proxy.id,
     Name: proxy.name,
@@ -29,15 +30,14 @@ export async function keepRegistered(
     Port: proxy.port,
     Proxy: { DestinationServiceName: proxy.proxy.destinationServiceName },
     Check: { CheckID: checkId, Name: 'proxy heartbeat', TTL: '30s', Status: 'passing' },
-  })
-  const put = (path: string, call = {}): Promise<unknown> =>
-    api.send('PUT', path, { ...call, signal: AbortSignal.timeout(timeoutMs) })
+  }
+  const soon = (): CallOptions => ({ signal: AbortSignal.timeout(timeoutMs) })
   let isRegistered = false
   while (!cancellation.cancelled) {
     try {
-      if (isRegistered) await put(`/v1/agent/check/pass/${encodeURIComponent(checkId)}`)
+      if (isRegistered) await api.send('PUT /v1/agent/check/pass/{id}', { path: { id: checkId }, ...soon() })
       else {
-        await put('/v1/agent/service/register', { body })
+        await api.send('PUT /v1/agent/service/register', { body, ...soon() })
         log.info('registered the proxy', { id: proxy.id })
       }
       isRegistered = true
@@ -47,7 +47,7 @@ export async function keepRegistered(
     }
     await pause(systemTimers, isRegistered ? beatMs : beatMs / 5, cancellation)
   }
-  await put(`/v1/agent/service/deregister/${encodeURIComponent(proxy.id)}`, { accept: 404 }).catch(
-    (error: Error) => log.warn('cannot deregister the proxy', { id: proxy.id, error: error.message }),
-  )
+  await api
+    .send('PUT /v1/agent/service/deregister/{id}', { path: { id: proxy.id }, accept: 404, ...soon() })
+    .catch((error: Error) => log.warn('cannot deregister the proxy', { id: proxy.id, error: error.message }))
 }

@@ -1,10 +1,9 @@
-import type { AgentService } from '../../../../sdk/src/index.ts'
 import type { AgentApi } from '../../agent-api.ts'
 import { CliError } from '../../cli-error.ts'
 
 /** Returns the ID of the one proxy that the agent has for this instance. */
 export async function sidecarFor(api: AgentApi, serviceId: string): Promise<string> {
-  const services = Object.values(await api.get<Record<string, AgentService>>('/v1/agent/services'))
+  const services = Object.values(await api.call('GET /v1/agent/services'))
   const isInstance = (id = ''): boolean => id.toLowerCase() === serviceId.toLowerCase()
   const proxies = services.filter(
     ({ Kind, Proxy }) => Kind === 'connect-proxy' && isInstance(Proxy?.DestinationServiceID),

@@ -1,4 +1,4 @@
-import type { ClusterKeyState, EnrolledHost, RemovedHost } from '../../../../sdk/src/index.ts'
+import type { RemovedHost } from '../../../../sdk/src/gen/api.ts'
 import { printable } from '../../../formats/printable.ts'
 import { clusterFlags } from '../../agent-api.ts'
 import { columns } from '../../columns.ts'
@@ -15,7 +15,7 @@ export const list = agentCommand({
   flags: { datacenter },
   errorPrefix: 'Error listing the hosts',
   async run({ api, cli }) {
-    const hosts = await api.get<readonly EnrolledHost[]>('/v1/hosts')
+    const hosts = await api.call('GET /v1/hosts')
     const rows = hosts.map((host) => [
       host.Name,
       host.Status,
@@ -24,7 +24,7 @@ export const list = agentCommand({
     ])
     if (rows.length > 0) cli.print(columns([['Name', 'Status', 'Invitation', 'Enrolled'], ...rows]))
     else cli.printError('No hosts have enrolled. Invite one with: proconsul invite create')
-    const key = await api.get<ClusterKeyState>('/v1/operator/cluster-key')
+    const key = await api.call('GET /v1/operator/cluster-key')
     for (const line of keyProgress(key, hosts)) cli.printError(printable(line))
   },
 })
@@ -43,8 +43,7 @@ export const remove = agentCommand({
   errorPrefix: 'Error removing the host',
   async run({ flags: { stolen }, args, api, cli }) {
     const name = onlyArgument(args, "a name from 'proconsul host list'")
-    const { body } = await api.send('DELETE', `/v1/host/${encodeURIComponent(name)}`, { query: { stolen } })
-    const removed = api.read<RemovedHost>(body)
+    const removed = await api.call('DELETE /v1/host/{name}', { path: { name }, query: { stolen } })
     const lines = [
       `Removed ${removed.Name}: its token and certificate no longer work.`,
       ...(stolen ? afterTheft(removed) : afterRemoval(removed, api.datacenter)),

@@ -1,4 +1,4 @@
-import type { Invitation, InvitationDefinition, NewInvitation } from '../../../../sdk/src/index.ts'
+import type { Invitation, InvitationInput, NewInvitation } from '../../../../sdk/src/gen/api.ts'
 import { parseDurationMs } from '../../../base/duration.ts'
 import { printable } from '../../../formats/printable.ts'
 import { clusterFlags, type AgentApi } from '../../agent-api.ts'
@@ -6,10 +6,9 @@ import { CliError } from '../../cli-error.ts'
 import { columns } from '../../columns.ts'
 import { agentCommand } from '../../command.ts'
 import { expectNoFile, writeSecretFile } from '../../new-file.ts'
-import { putAndWarn } from '../../warnings.ts'
+import { callAndWarn } from '../../warnings.ts'
 import { minuteOf, onlyArgument } from './text.ts'
 
-const path = '/v1/invitation'
 const { datacenter } = clusterFlags
 
 export const create = agentCommand({
@@ -47,7 +46,7 @@ export const create = agentCommand({
       Policies: flags['policy-name'],
     }
     if (out !== undefined) expectNoFile(out)
-    const invitation = await putAndWarn<NewInvitation>({ api, cli }, path, definition)
+    const invitation = await callAndWarn({ api, cli }, 'PUT /v1/invitation', { body: definition })
     if (out === undefined) {
       cli.print(`${invitation.Secret}\n`)
       return cli.printError(summary(invitation))
@@ -57,14 +56,14 @@ export const create = agentCommand({
   },
 })
 
-function usesOf(text: string | undefined): InvitationDefinition {
+function usesOf(text: string | undefined): InvitationInput {
   if (text === undefined) return {}
   if (text === 'unlimited') return { Unlimited: true }
   if (/^[1-9]\d{0,8}$/.test(text)) return { Uses: Number(text) }
   throw new CliError(`-uses=${text}: expected a number from 1, or unlimited`)
 }
 
-function lifetimeOf(text: string | undefined): InvitationDefinition {
+function lifetimeOf(text: string | undefined): InvitationInput {
   if (text === undefined) return {}
   if (text === 'never') return { Permanent: true }
   if ((parseDurationMs(text) ?? 0) > 0) return { TTL: text }
@@ -75,7 +74,7 @@ async function saveOrRevoke(api: AgentApi, { ID, Secret }: NewInvitation, file: 
   try {
     writeSecretFile(file, `${Secret}\n`)
   } catch (error) {
-    const outcome = await api.send('DELETE', `${path}/${ID}`).then(
+    const outcome = await api.send('DELETE /v1/invitation/{id}', { path: { id: ID } }).then(
       () => `Invitation ${ID} was revoked.`,
       () => `Nobody has the secret of invitation ${ID}. To tidy up, run: proconsul invite revoke ${ID}`,
     )
@@ -100,7 +99,7 @@ export const list = agentCommand({
   flags: { datacenter },
   errorPrefix: 'Error listing the invitations',
   async run({ api, cli }) {
-    const rows = (await api.get<readonly Invitation[]>(`${path}s`)).map((each) => [
+    const rows = (await api.call('GET /v1/invitations')).map((each) => [
       each.ID,
       each.Status,
       `${each.Used} of ${each.Uses || 'unlimited'}`,
@@ -124,7 +123,7 @@ export const revoke = agentCommand({
     // The agent logs the path of a request, so a secret must not become part of it.
     if (id.startsWith('pci1_'))
       throw new CliError("That is the invitation itself; give its ID, which 'proconsul invite list' shows")
-    await api.send('DELETE', `${path}/${encodeURIComponent(id)}`)
+    await api.send('DELETE /v1/invitation/{id}', { path: { id } })
     cli.print(`Revoked invitation ${id}. The hosts that it has admitted stay enrolled.\n`)
   },
 })

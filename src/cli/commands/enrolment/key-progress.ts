@@ -1,5 +1,5 @@
 /** Tells how far a replacement of the cluster key has come, and what the operator does next. */
-import type { ClusterKeyState, EnrolledHost } from '../../../../sdk/src/index.ts'
+import type { ClusterKeyState, EnrolledHost } from '../../../../sdk/src/gen/api.ts'
 import { listSome } from '../../../base/list-some.ts'
 
 type Server = ClusterKeyState['Servers'][number]

@@ -3,7 +3,7 @@ import { clusterFlags } from '../../agent-api.ts'
 import { columns } from '../../columns.ts'
 import { agentCommand, type Command } from '../../command.ts'
 import { CliError } from '../../cli-error.ts'
-import { placeOf, root, summaryOf, timeText, type IntentionJson } from './text.ts'
+import { placeOf, summaryOf, timeText } from './text.ts'
 
 const checkConnection = agentCommand({
   purpose:
@@ -13,9 +13,9 @@ const checkConnection = agentCommand({
   flags: clusterFlags,
   errorPrefix: 'Error checking the connection',
   async run({ args, api, cli }) {
-    const [source, destination] = args
+    const [source = '', destination = ''] = args
     if (args.length !== 2) throw new CliError('Error: command requires exactly two arguments: src and dst')
-    const { Allowed } = await api.get<{ readonly Allowed: boolean }>(`${root}/check`, { source, destination })
+    const { Allowed } = await api.call('GET /v1/connect/intentions/check', { query: { source, destination } })
     cli.print(Allowed ? 'Allowed\n' : 'Denied\n')
     return Allowed ? 0 : 1
   },
@@ -37,15 +37,14 @@ export const get = agentCommand({
   flags: clusterFlags,
   errorPrefix: 'Error reading the intention',
   async run({ args, api, cli }) {
-    const { path, query } = placeOf(args)
-    const { status, body } = await api.send('GET', path, { query, accept: 404 })
+    const { status, json } = await api.sendTo({ ...placeOf('GET', args), accept: 404 })
     if (status === 404) {
       const [first, second] = args.map((arg) => JSON.stringify(arg))
       throw new CliError(
         `Intention not found with ${second ? `source ${first} and destination ${second}` : `ID ${first}`}`,
       )
     }
-    const found = api.read<IntentionJson>(body)
+    const found = json()
     const meta = Object.entries(found.Meta ?? {}).toSorted(compareKeys)
     const given = Object.entries({
       'Action:': found.Action,
@@ -72,9 +71,9 @@ export const list = agentCommand({
   flags: clusterFlags,
   errorPrefix: 'Failed to retrieve the intentions list',
   async run({ api, cli }) {
-    const all = await api.get<readonly IntentionJson[]>(root)
+    const all = await api.call('GET /v1/connect/intentions')
     if (all.length === 0) throw new CliError('There are no intentions.', 2)
-    const rows = all.map(({ ID = '', SourceName, Action = '', DestinationName, Precedence = 0 }) => [
+    const rows = all.map(({ ID = '', SourceName, Action = '', DestinationName, Precedence }) => [
       ID,
       SourceName,
       Action,
@@ -102,11 +101,8 @@ export const match = agentCommand({
     if (args.length !== 1) throw new CliError('Error: command requires exactly one argument: src or dst')
     if (flags.source && flags.destination)
       throw new CliError('Error: only one of -source or -destination may be specified')
-    const query = { by: flags.source ? 'source' : 'destination', name: args }
-    const matches = await api.get<Readonly<Record<string, readonly IntentionJson[] | null>>>(
-      `${root}/match`,
-      query,
-    )
+    const query = { by: flags.source ? 'source' : 'destination', name: args } as const
+    const matches = await api.call('GET /v1/connect/intentions/match', { query })
     for (const found of Object.values(matches)[0] ?? []) cli.print(`${summaryOf(found)}\n`)
   },
 })

@@ -1,37 +1,33 @@
 /** How the commands name and print intentions. */
+import type { Intention } from '../../../../sdk/src/gen/api.ts'
+import { locate, type Located, type ResponseOf } from '../../../../sdk/src/transport/request.ts'
 import { printable } from '../../../formats/printable.ts'
-import type { Query } from '../../agent-api.ts'
 import { CliError } from '../../cli-error.ts'
 
-export const root = '/v1/connect/intentions'
-
-export interface IntentionJson {
-  readonly ID?: string
-  readonly SourceName: string
-  readonly DestinationName: string
-  readonly Action?: string
+type Described = Pick<Intention, 'SourceName' | 'DestinationName' | 'Action'> & {
   readonly Permissions?: readonly object[] | null
-  readonly Description?: string
-  readonly Meta?: Readonly<Record<string, string>>
-  readonly Precedence?: number
-  readonly CreatedAt?: string
 }
 
 /** Such as `web => db (deny)`. */
-export function summaryOf({ SourceName, DestinationName, Action = '', Permissions }: IntentionJson): string {
+export function summaryOf({ SourceName, DestinationName, Action, Permissions }: Described): string {
   const count = Permissions?.length ?? 0
-  const detail = count === 0 ? Action : `${count} permission${count === 1 ? '' : 's'}`
+  const detail = count === 0 ? (Action ?? '') : `${count} permission${count === 1 ? '' : 's'}`
   return printable(`${SourceName} => ${DestinationName} (${detail})`)
 }
 
 /** The request for an intention that the arguments name by its ID, or by source and destination. */
-export function placeOf(args: readonly string[]): { readonly path: string; readonly query: Query } {
+export function placeOf<Method extends 'GET' | 'PUT' | 'DELETE'>(
+  method: Method,
+  args: readonly string[],
+): Located<ResponseOf<`${Method} /v1/connect/intentions/exact`>>
+export function placeOf(method: 'GET' | 'PUT' | 'DELETE', args: readonly string[]): Located {
   const [first, destination, extra] = args
   if (first === undefined || extra !== undefined) {
     throw new CliError('command requires exactly 1 or 2 arguments: an ID, or source and destination')
   }
-  if (destination === undefined) return { path: `${root}/${encodeURIComponent(first)}`, query: {} }
-  return { path: `${root}/exact`, query: { source: first, destination } }
+  if (destination === undefined)
+    return locate(`${method} /v1/connect/intentions/{id}`, { path: { id: first } })
+  return locate(`${method} /v1/connect/intentions/exact`, { query: { source: first, destination } })
 }
 
 /** Formats a time as in RFC 850, in the local time zone. An intention without a time gets Go's zero time. */

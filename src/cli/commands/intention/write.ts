@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs'
+import type { IntentionInput } from '../../../../sdk/src/gen/api.ts'
 import type { ApiResponse } from '../../../api/client/client.ts'
 import { decodeText } from '../../../formats/text.ts'
 import { queryName } from '../../../features/mesh/intentions/intention.ts'
@@ -8,7 +9,7 @@ import { agentCommand, type Call } from '../../command.ts'
 import { CliError } from '../../cli-error.ts'
 import { printWarnings } from '../../warnings.ts'
 import { splitPair } from '../services.ts'
-import { placeOf, root, summaryOf, type IntentionJson } from './text.ts'
+import { placeOf, summaryOf } from './text.ts'
 
 const createFlags = {
   allow: { kind: 'boolean', help: 'Allow the calls (the default)' },
@@ -42,14 +43,14 @@ export const create = agentCommand({
       throw new CliError(`Error: -${action} contradicts ${summaryOf(contrary)}; set Action in the file`)
     for (const wanted of all) {
       const replaced = flags.replace ? await replace(api, wanted) : undefined
-      const response = replaced ?? (await api.send('POST', root, { body: JSON.stringify(wanted) }))
+      const response = replaced ?? (await api.send('POST /v1/connect/intentions', { body: wanted }))
       if (!replaced) cli.print(`Created: ${summaryOf(wanted)}\n`)
       printWarnings(cli, response)
     }
   },
 })
 
-function fromArguments({ flags, args }: Call<typeof createFlags>): IntentionJson {
+function fromArguments({ flags, args }: Call<typeof createFlags>): IntentionInput {
   const [source = '', destination = ''] = args
   if (args.length !== 2) throw new CliError('Error: Must specify two arguments: source and destination')
   return {
@@ -88,27 +89,27 @@ const readFile = object(
   { unknown: 'ignored' },
 )
 
-function fromFile(path: string): IntentionJson {
-  let wanted: IntentionJson
+function fromFile(path: string): IntentionInput {
+  let wanted: ReturnType<typeof readFile>
   try {
     wanted = decodeTrusted(Buffer.from(decodeText(readFileSync(path))), readFile, path)
   } catch (error) {
     throw new CliError(`Error: ${(error as Error).message}`)
   }
-  if (!wanted.Permissions?.length) return wanted
+  // The agent validates the action.
+  if (!wanted.Permissions?.length) return wanted as IntentionInput
   throw new CliError(
     `Error: cannot create L7 intention from file ${JSON.stringify(path)} using this CLI; use 'config write' instead`,
   )
 }
 
 /** Undefined if there is no intention to replace. An existing intention keeps its ID. */
-async function replace(api: AgentApi, wanted: IntentionJson): Promise<ApiResponse | undefined> {
-  const byNames = placeOf([wanted.SourceName, wanted.DestinationName].map(queryName))
-  const { status, body } = await api.send('GET', byNames.path, { query: byNames.query, accept: 404 })
+async function replace(api: AgentApi, wanted: IntentionInput): Promise<ApiResponse | undefined> {
+  const names = [wanted.SourceName, wanted.DestinationName].map(queryName)
+  const { status, json } = await api.sendTo({ ...placeOf('GET', names), accept: 404 })
   if (status === 404) return undefined
-  const { ID } = api.read<IntentionJson>(body)
-  const { path, query } = ID ? placeOf([ID]) : byNames
-  return api.send('PUT', path, { query, body: JSON.stringify(wanted) })
+  const { ID } = json()
+  return api.sendTo({ ...placeOf('PUT', ID ? [ID] : names), body: wanted })
 }
 
 export const remove = agentCommand({
@@ -118,8 +119,7 @@ export const remove = agentCommand({
   flags: { datacenter: clusterFlags.datacenter },
   errorPrefix: 'Error deleting the intention',
   async run({ args, api, cli }) {
-    const { path, query } = placeOf(args)
-    await api.send('DELETE', path, { query })
+    await api.sendTo(placeOf('DELETE', args))
     cli.print('Intention deleted.\n')
   },
 })

@@ -1,4 +1,5 @@
-import { exactText } from '../../../formats/exact-json.ts'
+import type { Namespace, NamespaceInput } from '../../../../sdk/src/gen/api.ts'
+import { locate, type Located, type Sent } from '../../../../sdk/src/transport/request.ts'
 import { clusterFlags } from '../../agent-api.ts'
 import { agentCommand, type Call } from '../../command.ts'
 import { printWarnings } from '../../warnings.ts'
@@ -19,7 +20,7 @@ export const create = agentCommand({
   flags: { ...definitionFlags, ...outputFlags, datacenter },
   errorPrefix: 'Error creating namespace',
   async run(call) {
-    await save(call, '/v1/namespace', definitionOf(call.flags))
+    await save(call, locate('PUT /v1/namespace'), definitionOf(call.flags))
     call.cli.printError(
       "Programs that name no namespace use their agent's default; namespace_listeners gives them a port, and strict_namespaces refuses them.",
     )
@@ -38,7 +39,11 @@ export const update = agentCommand({
   errorPrefix: 'Error updating namespace',
   async run(call) {
     const name = nameIn(call.flags)
-    await save(call, namespacePath(name), definitionOf(call.flags, await readNamespace(call.api, name)))
+    await save(
+      call,
+      locate('PUT /v1/namespace/{name}', { path: namespacePath(name) }),
+      definitionOf(call.flags, await readNamespace(call.api, name)),
+    )
   },
 })
 
@@ -51,7 +56,7 @@ export const write = agentCommand({
   async run(call) {
     const file = onlyArgument(call.args, 'FILE')
     const bytes = await loadFile(file, call.cli)
-    await save(call, '/v1/namespace', definitionIn(bytes, file === '-' ? 'standard input' : file))
+    await save(call, locate('PUT /v1/namespace'), definitionIn(bytes, file === '-' ? 'standard input' : file))
   },
 })
 
@@ -71,19 +76,19 @@ export const remove = agentCommand({
   async run({ flags: { force }, args, api, cli }) {
     const name = onlyArgument(args, 'NAME')
     // Deleting a missing one succeeds, but a mistyped name must not look deleted.
-    const { status } = await api.send('GET', namespacePath(name), { accept: 404 })
-    printWarnings(cli, await api.send('DELETE', namespacePath(name), { query: { force } }))
+    const { status } = await api.send('GET /v1/namespace/{name}', { path: namespacePath(name), accept: 404 })
+    printWarnings(cli, await api.send('DELETE /v1/namespace/{name}', { path: { name }, query: { force } }))
     cli.print(status === 404 ? `There was no namespace ${name}\n` : `Deleted namespace: ${name}\n`)
   },
 })
 
 async function save(
   { flags, api, cli }: Call<typeof outputFlags>,
-  path: string,
-  definition: object,
+  place: Located<Namespace>,
+  body: Sent<NamespaceInput>,
 ): Promise<void> {
   const format = formatterOf(flags)
-  const response = await api.send('PUT', path, { body: exactText(definition) })
-  cli.print(format(api.read(response.body)))
+  const response = await api.sendTo({ ...place, body })
+  cli.print(format(response.json()))
   printWarnings(cli, response)
 }

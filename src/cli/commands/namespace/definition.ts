@@ -1,5 +1,6 @@
 /** Reads the definition of a namespace from flags or a file. */
-import type { NamespaceDefinition } from '../../../../sdk/src/index.ts'
+import type { Sent } from '../../../../sdk/src/transport/request.ts'
+import type { Link, NamespaceInput } from '../../../../sdk/src/gen/api.ts'
 import { isObject } from '../../../config/values.ts'
 import type { FlagTable, FlagValues } from '../../../config/flags.ts'
 import { CliError } from '../../cli-error.ts'
@@ -40,7 +41,7 @@ export function nameIn({ name }: Flags): string {
 }
 
 /** What no flag changes stays as in `present`. */
-export function definitionOf(flags: Flags, present?: NamespaceDefinition): object {
+export function definitionOf(flags: Flags, present?: NamespaceInput): Sent<NamespaceInput> {
   const meta = flags.meta && Object.fromEntries(flags.meta.map((pair) => splitPair('meta', pair)))
   return {
     Name: nameIn(flags),
@@ -52,8 +53,8 @@ export function definitionOf(flags: Flags, present?: NamespaceDefinition): objec
   }
 }
 
-function aclsOf(flags: Flags, present: NamespaceDefinition['ACLs']): object | undefined {
-  const linksTo = (kind: 'policy' | 'role'): object[] => [
+function aclsOf(flags: Flags, present: NamespaceInput['ACLs']): NamespaceInput['ACLs'] {
+  const linksTo = (kind: 'policy' | 'role'): Link[] => [
     ...(flags[`default-${kind}-id`] ?? []).map((ID) => ({ ID })),
     ...(flags[`default-${kind}-name`] ?? []).map((Name) => ({ Name })),
   ]
@@ -86,7 +87,7 @@ function bytesOf(size: string): number {
 }
 
 /** Also takes what `namespace read -format=json` printed. */
-export function definitionIn(bytes: Buffer, source: string): object {
+export function definitionIn(bytes: Buffer, source: string): NamespaceInput {
   try {
     const names = [
       'Name',
@@ -101,6 +102,7 @@ export function definitionIn(bytes: Buffer, source: string): object {
     ]
     const { Name, Description, Meta, MaxBytes, Production, ACLs } = fieldsOf(parseDocument(bytes), names)
     if (typeof Name !== 'string') throw new Error('it needs a name, such as name = "dev"')
+    // The agent validates the values.
     return {
       Name,
       Description,
@@ -108,7 +110,7 @@ export function definitionIn(bytes: Buffer, source: string): object {
       MaxBytes: typeof MaxBytes === 'string' ? bytesOf(MaxBytes) : MaxBytes,
       Production,
       ACLs: ACLs && fieldsOf(blockOf(ACLs), ['PolicyDefaults', 'RoleDefaults']),
-    }
+    } as NamespaceInput
   } catch (error) {
     throw new CliError(`Failed to decode the namespace in ${source}: ${(error as Error).message}`)
   }

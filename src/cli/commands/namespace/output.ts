@@ -1,5 +1,5 @@
 /** Prints namespaces as text or JSON. */
-import type { Namespace, NamespaceUsage } from '../../../../sdk/src/index.ts'
+import type { Namespace, NamespaceUsage } from '../../../../sdk/src/gen/api.ts'
 import { formatBytes } from '../../../formats/bytes.ts'
 import { exactText } from '../../../formats/exact-json.ts'
 import { printable } from '../../../formats/printable.ts'

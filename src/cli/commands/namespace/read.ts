@@ -1,6 +1,6 @@
-import type { Namespace } from '../../../../sdk/src/index.ts'
+import type { Namespace } from '../../../../sdk/src/gen/api.ts'
 import { namespaceFault, onlyNamespaceHeader } from '../../../domain/namespace.ts'
-import { clusterFlags, type AgentApi } from '../../agent-api.ts'
+import { clusterFlags, observing, type AgentApi } from '../../agent-api.ts'
 import { CliError } from '../../cli-error.ts'
 import { agentCommand, expectNoFlags } from '../../command.ts'
 import { formatterOf, metaAlias, outputFlags } from './output.ts'
@@ -36,21 +36,21 @@ export function onlyArgument(args: readonly string[], what: string): string {
   return args[0]
 }
 
-export function namespacePath(name: string): string {
+export function namespacePath(name: string): { readonly name: string } {
   const fault = namespaceFault(name)
   if (fault) throw new CliError(fault)
-  return `/v1/namespace/${name}`
+  return { name }
 }
 
 /** A fixed port gives all only to an observer. Elsewhere the read must count, for the trial mode of ACLs. */
 export async function listNamespaces(api: AgentApi): Promise<readonly Namespace[]> {
-  const { body, headers } = await api.send('GET', '/v1/namespaces')
-  return onlyNamespaceHeader.toLowerCase() in headers ? api.observe('/v1/namespaces', {}) : api.read(body)
+  const { json, headers } = await api.send('GET /v1/namespaces')
+  return onlyNamespaceHeader.toLowerCase() in headers ? api.call('GET /v1/namespaces', observing) : json()
 }
 
 export async function readNamespace(api: AgentApi, name: string): Promise<Namespace> {
-  const { status, body } = await api.send('GET', namespacePath(name), { accept: 404 })
-  if (status === 200) return api.read(body)
+  const found = await api.find('GET /v1/namespace/{name}', { path: namespacePath(name) })
+  if (found) return found
   // This fails at an agent without namespaces, whose 404 says nothing about the name.
   const names = (await listNamespaces(api)).map(({ Name }) => Name)
   throw new CliError(`Namespace "${name}" does not exist; known are: ${names.join(', ') || 'none'}`)

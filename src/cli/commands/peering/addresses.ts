@@ -1,5 +1,5 @@
 /** After `services share`: what the target still cannot reach. It asks over HTTP, because the command may have no DNS. */
-import type { HealthEntry } from '../../../../sdk/src/index.ts'
+import type { Instance } from '../../../../sdk/src/gen/api.ts'
 import { printable } from '../../../formats/printable.ts'
 import { CliError } from '../../cli-error.ts'
 import type { Half, Pair } from './pair.ts'
@@ -19,7 +19,7 @@ interface PeerName {
 export async function addressWarnings(
   pair: Pair,
   service: string,
-  instances: readonly HealthEntry[],
+  instances: readonly Instance[],
 ): Promise<readonly string[]> {
   const { source, target } = pair
   const problem = importProblemOf(await readPeering(target.api, target.peer), service)
@@ -51,12 +51,15 @@ function peerNameIn(address: string, { namespace, peer }: Half): readonly [PeerN
 const lastLabel = (name: string): string => name.slice(name.lastIndexOf('.') + 1)
 
 async function resolves({ api, peer }: Half, { kind, name }: PeerName): Promise<boolean> {
-  const read = <T>(route: string, each: string): Promise<T> =>
-    api.get<T>(`/v1/catalog/${route}/${encodeURIComponent(each)}`, { peer, consistent: true })
+  const query = { peer, consistent: true }
   try {
-    if (kind === 'node') return (await read<object | null>('node', name)) !== null
+    if (kind === 'node')
+      return (await api.call('GET /v1/catalog/node/{node}', { path: { node: name }, query })) !== null
     for (const each of new Set([lastLabel(name), name]))
-      if ((await read<readonly object[]>('service', each)).length > 0) return true
+      if (
+        (await api.call('GET /v1/catalog/service/{service}', { path: { service: each }, query })).length > 0
+      )
+        return true
     return false
   } catch (error) {
     // The service may still be on its way. The share itself has worked, so this must not fail the command.

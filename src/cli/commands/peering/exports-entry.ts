@@ -1,18 +1,12 @@
 /** The config entry `exported-services`, which covers only the namespace `default`. */
 import { isDeepStrictEqual } from 'node:util'
+import type { ExportedServicesEntry } from '../../../../sdk/src/gen/api.ts'
+import { locate } from '../../../../sdk/src/transport/request.ts'
 import { ownEntryHeader, primaryDatacenterHeader } from '../../../features/peering/api/export-headers.ts'
 import type { AgentApi } from '../../agent-api.ts'
 import { compareAndSet, isSameName } from './requests.ts'
 
-interface Listed {
-  readonly Name: string
-  readonly Consumers?: readonly { readonly Peer?: string }[] | null
-}
-
-interface Entry {
-  readonly Services?: readonly Listed[] | null
-  readonly ModifyIndex?: number
-}
+type Listed = NonNullable<ExportedServicesEntry['Services']>[number]
 
 export interface EntryInEffect {
   /** A secondary can only withdraw from the entry that it has kept. */
@@ -26,7 +20,7 @@ export interface EntryInEffect {
 export async function entryInEffect(api: AgentApi): Promise<EntryInEffect | undefined> {
   const isInDefault = (): boolean => api.namespace === undefined
   if (!isInDefault()) return undefined
-  const { headers } = await api.send('GET', '/v1/exported-services')
+  const { headers } = await api.send('GET /v1/exported-services')
   const isPrimary = !(primaryDatacenterHeader.toLowerCase() in headers)
   // The response may have revealed the agent's default_namespace.
   const applies = isInDefault() && (isPrimary || ownEntryHeader.toLowerCase() in headers)
@@ -46,7 +40,7 @@ export function addToEntry(api: AgentApi, service: string, peers: readonly strin
 export function removeFromEntry(api: AgentApi, service: string, peers: readonly string[]): Promise<boolean> {
   return editEntry(api, (services) =>
     services.flatMap((each) => {
-      if (!isSameName(each.Name, service)) return each
+      if (!isSameName(each.Name ?? '', service)) return each
       const Consumers = (each.Consumers ?? []).filter(({ Peer = '' }) => !peers.includes(Peer.toLowerCase()))
       return Consumers.length > 0 ? { ...each, Consumers } : []
     }),
@@ -54,13 +48,15 @@ export function removeFromEntry(api: AgentApi, service: string, peers: readonly 
 }
 
 function editEntry(api: AgentApi, edit: (services: readonly Listed[]) => Listed[]): Promise<boolean> {
-  return compareAndSet(api, '/v1/config', async () => {
-    const { status, body } = await api.send('GET', '/v1/config/exported-services/default', { accept: 404 })
-    const entry = status === 404 ? {} : api.read<Entry>(body)
-    const before = entry.Services ?? []
+  return compareAndSet(api, locate('PUT /v1/config'), async () => {
+    const found = await api.find('GET /v1/config/{kind}/{name}', {
+      path: { kind: 'exported-services', name: 'default' },
+    })
+    const entry = found as ExportedServicesEntry | undefined
+    const before = entry?.Services ?? []
     const Services = edit(before)
     if (isDeepStrictEqual(Services, before)) return undefined
-    const json = { ...entry, Kind: 'exported-services', Name: 'default', Services }
-    return { json, cas: entry.ModifyIndex ?? 0 }
+    const json: ExportedServicesEntry = { ...entry, Kind: 'exported-services', Name: 'default', Services }
+    return { json, cas: entry?.ModifyIndex ?? 0 }
   })
 }

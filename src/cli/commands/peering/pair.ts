@@ -1,7 +1,7 @@
 /** The two peerings through which `services share` connects two namespaces. They serve both directions. */
 import { performance } from 'node:perf_hooks'
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Namespace, Peering } from '../../../../sdk/src/index.ts'
+import type { Namespace, Peering } from '../../../../sdk/src/gen/api.ts'
 import type { AgentApi } from '../../agent-api.ts'
 import { CliError } from '../../cli-error.ts'
 import { readNamespace } from '../namespace/read.ts'

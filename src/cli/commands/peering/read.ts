@@ -1,5 +1,5 @@
 /** `peering list` and `peering read`. Errors and addresses come from the peer, so all text is made printable. */
-import type { Peering } from '../../../../sdk/src/index.ts'
+import type { Peering } from '../../../../sdk/src/gen/api.ts'
 import { compareText } from '../../../base/order.ts'
 import { printable } from '../../../formats/printable.ts'
 import { clusterFlags } from '../../agent-api.ts'

@@ -1,11 +1,6 @@
 /** Reads and changes the peerings of one namespace. */
-import type {
-  EstablishPeeringRequest,
-  ExportedService,
-  ImportedService,
-  Peering,
-  PeeringTokenRequest,
-} from '../../../../sdk/src/index.ts'
+import type { EstablishPeeringRequest, Peering, PeeringTokenRequest } from '../../../../sdk/src/gen/api.ts'
+import { locate, type Located, type ResponseOf } from '../../../../sdk/src/transport/request.ts'
 import type { AgentApi } from '../../agent-api.ts'
 import { CliError } from '../../cli-error.ts'
 import type { CliEnvironment } from '../../environment.ts'
@@ -13,27 +8,31 @@ import { isMarkedFiltered } from '../../keys.ts'
 import { inNamespace } from '../../namespaces.ts'
 import { printWarnings } from '../../warnings.ts'
 
-const peeringPath = (name: string): string => `/v1/peering/${encodeURIComponent(name)}`
-
 const partialWarning = 'Warning: this omits the services that the token may not read.'
 
 /** Commands that print services pass `cli`, which is warned if some are left out. */
-async function readRows<Row>(api: AgentApi, path: string, cli?: CliEnvironment): Promise<readonly Row[]> {
-  const response = await api.send('GET', path)
+async function readRows<Row>(api: AgentApi, place: Located<Row[]>, cli?: CliEnvironment): Promise<Row[]> {
+  const response = await api.sendTo(place)
   if (isMarkedFiltered(response)) cli?.printError(partialWarning)
-  return api.read<Row[] | null>(response.body) ?? []
+  return response.json() ?? []
 }
 
 export function listPeerings(api: AgentApi, cli?: CliEnvironment): Promise<readonly Peering[]> {
-  return readRows(api, '/v1/peerings', cli)
+  return readRows(api, locate('GET /v1/peerings'), cli)
 }
 
-export function listExports(api: AgentApi, cli: CliEnvironment): Promise<readonly ExportedService[]> {
-  return readRows(api, '/v1/exported-services', cli)
+export function listExports(
+  api: AgentApi,
+  cli: CliEnvironment,
+): Promise<ResponseOf<'GET /v1/exported-services'>> {
+  return readRows(api, locate('GET /v1/exported-services'), cli)
 }
 
-export function listImports(api: AgentApi, cli: CliEnvironment): Promise<readonly ImportedService[]> {
-  return readRows(api, '/v1/imported-services', cli)
+export function listImports(
+  api: AgentApi,
+  cli: CliEnvironment,
+): Promise<ResponseOf<'GET /v1/imported-services'>> {
+  return readRows(api, locate('GET /v1/imported-services'), cli)
 }
 
 export async function findPeering(
@@ -41,9 +40,9 @@ export async function findPeering(
   name: string,
   cli?: CliEnvironment,
 ): Promise<Peering | undefined> {
-  const response = await api.send('GET', peeringPath(name), { accept: 404 })
+  const response = await api.send('GET /v1/peering/{name}', { path: { name }, accept: 404 })
   if (isMarkedFiltered(response)) cli?.printError(partialWarning)
-  return response.status === 404 ? undefined : api.read(response.body)
+  return response.status === 404 ? undefined : response.json()
 }
 
 export async function readPeering(api: AgentApi, name: string, cli?: CliEnvironment): Promise<Peering> {
@@ -58,17 +57,17 @@ export async function createToken(
   request: PeeringTokenRequest,
   cli?: CliEnvironment,
 ): Promise<string> {
-  const response = await api.send('POST', '/v1/peering/token', { body: JSON.stringify(request) })
+  const response = await api.send('POST /v1/peering/token', { body: request })
   if (cli) printWarnings(cli, response)
-  return api.read<{ readonly PeeringToken: string }>(response.body).PeeringToken
+  return response.json().PeeringToken
 }
 
 export async function useToken(api: AgentApi, request: EstablishPeeringRequest): Promise<void> {
-  await api.send('POST', '/v1/peering/establish', { body: JSON.stringify(request) })
+  await api.send('POST /v1/peering/establish', { body: request })
 }
 
 export async function deletePeering(api: AgentApi, name: string): Promise<void> {
-  await api.send('DELETE', peeringPath(name))
+  await api.send('DELETE /v1/peering/{name}', { path: { name } })
 }
 
 /** Service names ignore case. */
@@ -95,10 +94,12 @@ function editList(
   list: List,
   edit: (names: readonly string[]) => readonly string[],
 ): Promise<boolean> {
-  return compareAndSet(api, peeringPath(peer), async () => {
-    const { [list]: before = [], ModifyIndex } = await readPeering(api, peer)
+  return compareAndSet(api, locate('PUT /v1/peering/{name}', { path: { name: peer } }), async () => {
+    const peering = await readPeering(api, peer)
+    // Consul's peerings lack the lists.
+    const before = peering[list] ?? []
     const after = edit(before)
-    return after.length === before.length ? undefined : { json: { [list]: after }, cas: ModifyIndex }
+    return after.length === before.length ? undefined : { json: { [list]: after }, cas: peering.ModifyIndex }
   })
 }
 
@@ -110,17 +111,14 @@ const attemptsMax = 20
  */
 export async function compareAndSet(
   api: AgentApi,
-  path: string,
+  place: Located<boolean>,
   plan: () => Promise<{ readonly json: object; readonly cas: number } | undefined>,
 ): Promise<boolean> {
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
     const write = await plan()
     if (!write) return false
-    const { body } = await api.send('PUT', path, {
-      query: { cas: write.cas },
-      body: JSON.stringify(write.json),
-    })
-    if (api.read<boolean>(body)) return true
+    const { json } = await api.sendTo({ ...place, query: { cas: write.cas }, body: write.json })
+    if (json()) return true
   }
-  throw new CliError(`Somebody else changed ${path} during each of ${attemptsMax} attempts; try again`)
+  throw new CliError(`Somebody else changed ${place.path} during each of ${attemptsMax} attempts; try again`)
 }

@@ -1,7 +1,7 @@
 /** The last step of `services share`: waits until the name resolves, or finds out why it does not. */
 import { performance } from 'node:perf_hooks'
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { HealthEntry, Peering } from '../../../../sdk/src/index.ts'
+import type { Instance, Peering } from '../../../../sdk/src/gen/api.ts'
 import { printable } from '../../../formats/printable.ts'
 import type { AgentApi } from '../../agent-api.ts'
 import { CliError, TransientCliError } from '../../cli-error.ts'
@@ -12,13 +12,13 @@ const waitMs = 30_000
 const pollMs = 200
 
 /** `consistent` keeps an agent from answering out of its cache. */
-export const instancesOf = (api: AgentApi, service: string): Promise<readonly HealthEntry[]> =>
-  api.get(`/v1/health/service/${encodeURIComponent(service)}`, { consistent: true })
+export const instancesOf = (api: AgentApi, service: string): Promise<readonly Instance[]> =>
+  api.call('GET /v1/health/service/{service}', { path: { service }, query: { consistent: true } })
 
-const isUsable = ({ Checks }: HealthEntry): boolean => Checks.every(({ Status }) => Status !== 'critical')
+const isUsable = ({ Checks }: Instance): boolean => Checks.every(({ Status }) => Status !== 'critical')
 
 /** Resolves with the instances that the target finds. */
-export async function untilResolved(pair: Pair, service: string): Promise<readonly HealthEntry[]> {
+export async function untilResolved(pair: Pair, service: string): Promise<readonly Instance[]> {
   const { source, target } = pair
   for (const endMs = performance.now() + waitMs; performance.now() < endMs; await sleep(pollMs)) {
     try {

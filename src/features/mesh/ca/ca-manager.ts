@@ -1,4 +1,5 @@
 /** The leader creates the CA, removes old roots, monitors Vault, and in a secondary datacenter syncs with the primary. */
+import { urlOf } from '../../../../sdk/src/transport/request.ts'
 import { exponentialBackoff } from '../../../base/backoff.ts'
 import { Cancellation } from '../../../base/cancellation.ts'
 import type { Condition } from '../../../domain/condition.ts'
@@ -23,7 +24,7 @@ import {
 } from './authority.ts'
 import { builtInProvider, defaultConfig, invalid, settingsIn } from './configuration.ts'
 import { needsIntermediate, withIntermediate } from './intermediate.ts'
-import { intermediatePath, agentRootsPath } from './paths.ts'
+import { intermediatePath } from './paths.ts'
 import type { ProvenKey } from './proof.ts'
 import { roots, type Roots } from './records.ts'
 import { configured, type RotationContext } from './rotation.ts'
@@ -254,7 +255,7 @@ export class CaManager {
     })
     const request = {
       subject: "the primary datacenter's roots",
-      target: () => agentRootsPath,
+      target: () => urlOf('GET /v1/agent/connect/ca/roots'),
       // The next pass reports it.
       retry: { delayMs: retryDelayMs, onFailure: take, isReported: () => false },
       cancellation,

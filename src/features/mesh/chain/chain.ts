@@ -1,4 +1,5 @@
 /** A service's discovery chain: the path of its traffic through routers, splitters and resolvers to targets. */
+import { urlOf } from '../../../../sdk/src/transport/request.ts'
 import { membersOf } from '../../../records/decode.ts'
 import { envoyExtension, meshGateway, transparentProxy } from '../../../records/proxy.ts'
 import { field, record } from '../../../records/record.ts'
@@ -111,14 +112,15 @@ export interface ChainOverrides {
 /** Returns the path and query string for reading a chain with `GET`. */
 export function chainPath(service: string, overrides: ChainOverrides = {}): string {
   const { datacenter, protocol, connectTimeoutMs, meshGatewayMode } = overrides
-  const query = Object.entries({
-    'compile-dc': datacenter,
-    'override-protocol': protocol,
-    'override-connect-timeout': connectTimeoutMs ? `${connectTimeoutMs}ms` : '',
-    'override-mesh-gateway': meshGatewayMode,
-  }).flatMap(([name, value]) => (value ? `${name}=${encodeURIComponent(value.toWellFormed())}` : []))
-  const path = `/v1/discovery-chain/${encodeURIComponent(service.toWellFormed())}`
-  return query.length > 0 ? `${path}?${query.join('&')}` : path
+  return urlOf('GET /v1/discovery-chain/{service}', {
+    path: { service: service.toWellFormed() },
+    query: {
+      'compile-dc': datacenter?.toWellFormed() || undefined,
+      'override-protocol': protocol?.toWellFormed() || undefined,
+      'override-connect-timeout': connectTimeoutMs ? `${connectTimeoutMs}ms` : undefined,
+      'override-mesh-gateway': meshGatewayMode?.toWellFormed() || undefined,
+    },
+  })
 }
 
 /** Parses the response to a `chainPath` request. */

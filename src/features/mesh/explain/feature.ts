@@ -4,12 +4,10 @@ import type { ApiHandler } from '../../../ports/request.ts'
 import type { AgentBasics, AgentPorts, Feature, FeatureOnAgent } from '../../feature.ts'
 import type * as handlers from './handlers.ts'
 
-export const explainPath = '/v1/agent/connect/explain'
-
 const { get } = featureRoutes<typeof handlers, handlers.ExplainContext>()
 
 const routes: readonly FeatureRoute<typeof handlers, handlers.ExplainContext>[] = answeredHere([
-  get(explainPath, (api) => api.explainConnection, {
+  get('/v1/agent/connect/explain', (api) => api.explainConnection, {
     namespaces: 'default-only',
     permission: 'by-record',
     exposes: [

@@ -2,6 +2,7 @@
  * Queries an agent for the facts behind an explanation. It only reads, and never requests a leaf certificate, which would sign
  * one. It sends the same requests as proxies do, so a client agent responds from its cache.
  */
+import { urlOf } from '../../../../sdk/src/transport/request.ts'
 import { membersOf } from '../../../records/decode.ts'
 import { foldCase } from '../../../state/topics.ts'
 import { boundGateway, boundPath } from '../api-gateway/bound.ts'
@@ -87,21 +88,22 @@ async function readAll(reader: Reader, parts: GatherParts, question: Question) {
     reader.read({ target, from: 'agent' }, decode)
   const self = parts.agent
     ? Promise.resolve({ value: parts.agent, isPartial: false })
-    : own('/v1/agent/self', agentOf)
-  const rowContext = Promise.all([self, own('/v1/agent/services', (json) => json as LocalJson)]).then(
-    ([agent, local]): RowContext => ({
-      node: valueOf(agent)?.node,
-      local: valueOf(local) ?? {},
-      reportOf: parts.reportOf,
-    }),
-  )
+    : own(urlOf('GET /v1/agent/self'), agentOf)
+  const rowContext = Promise.all([
+    self,
+    own(urlOf('GET /v1/agent/services'), (json) => json as LocalJson),
+  ]).then(([agent, local]): RowContext => ({
+    node: valueOf(agent)?.node,
+    local: valueOf(local) ?? {},
+    reportOf: parts.reportOf,
+  }))
   const source = { reader, rowContext }
   const [agent, caller, authority, leaves, streams, mesh] = await Promise.all([
     self,
     readCaller(source, question),
-    own('/v1/agent/connect/ca/roots', (json) => roots.fromJson(json)),
-    own('/v1/agent/connect/ca/leaves', (json) => heldLeaves.fromJson(json)),
-    own('/v1/agent/connect/xds?all', (json) => json as readonly Stream[]),
+    own(urlOf('GET /v1/agent/connect/ca/roots'), (json) => roots.fromJson(json)),
+    own(urlOf('GET /v1/agent/connect/ca/leaves'), (json) => heldLeaves.fromJson(json)),
+    own(urlOf('GET /v1/agent/connect/xds', { query: { all: true } }), (json) => json as readonly Stream[]),
     readEntry(reader, 'mesh', 'mesh'),
   ])
   const local = await withAllowed(reader, localInstancesOf(await rowContext), question)
@@ -152,7 +154,8 @@ function readEntry<Kind extends EntryKind>(
   kind: Kind,
   name: string,
 ): Promise<Fact<EntryOf<Kind> | undefined>> {
-  const wanted = { ...stale(`/v1/config/${kind}/${escaped(name)}`), absent: { value: undefined } }
+  const url = urlOf('GET /v1/config/{kind}/{name}', { path: { kind, name: name.toWellFormed() } })
+  const wanted = { ...stale(url), absent: { value: undefined } }
   return reader.read<EntryOf<Kind> | undefined>(wanted, (json) => entryFromJson(kind, json))
 }
 
@@ -163,7 +166,8 @@ async function readInstances(
   scope: Scope = {},
 ): Promise<Instances> {
   const from = rowContextIn(await rowContext, scope.dc)
-  return reader.read(stale(`/v1/health/${of}/${escaped(name)}`, scope), (json) => instancesOf(json, from))
+  const url = urlOf(`GET /v1/health/${of}/{service}`, { path: { service: name.toWellFormed() } })
+  return reader.read(stale(url, scope), (json) => instancesOf(json, from))
 }
 
 function readLinks(
@@ -171,9 +175,10 @@ function readLinks(
   gateway: string,
   scope: Scope = {},
 ): Promise<Fact<readonly GatewayService[]>> {
-  return reader.read(stale(`/v1/catalog/gateway-services/${escaped(gateway)}`, scope), (json) =>
-    gatewayServices.fromJson(json),
-  )
+  const url = urlOf('GET /v1/catalog/gateway-services/{gateway}', {
+    path: { gateway: gateway.toWellFormed() },
+  })
+  return reader.read(stale(url, scope), (json) => gatewayServices.fromJson(json))
 }
 
 async function readCaller(source: Source, question: Question): Promise<CallerFacts> {
@@ -259,7 +264,9 @@ async function readTarget(
       list: readMatches(json, service),
       policy: (['allow', 'deny'] as const).find((policy) => policy === headers[defaultPolicyHeader]),
     })),
-    dc ? reader.read(stale('/v1/connect/ca/roots', { dc }), (json) => roots.fromJson(json)) : undefined,
+    dc
+      ? reader.read(stale(urlOf('GET /v1/connect/ca/roots'), { dc }), (json) => roots.fromJson(json))
+      : undefined,
     dc ? reader.read({ target: probePath(dc), from: 'other-datacenter' }, String) : undefined,
   ])
   const found = valueOf(selected)

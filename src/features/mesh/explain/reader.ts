@@ -1,4 +1,5 @@
 /** Turns the responses of an agent into facts, within a bounded time. */
+import { urlOf } from '../../../../sdk/src/transport/request.ts'
 import type { Cancellation } from '../../../base/cancellation.ts'
 import type { Clock } from '../../../base/clock.ts'
 import { codeIn } from '../../../base/reply-error.ts'
@@ -70,7 +71,7 @@ export class Reader {
   /** Agents do not report ACL filtering to callers without a token. */
   async #mayHide(): Promise<boolean> {
     if (this.#parts.learnsOmissions) return false
-    return (await this.#reply({ target: '/v1/acl/token/self' }))?.status !== 401
+    return (await this.#reply({ target: urlOf('GET /v1/acl/token/self') }))?.status !== 401
   }
 
   #reply(wanted: ReadSpec<unknown>): Promise<ApiReply | undefined> {

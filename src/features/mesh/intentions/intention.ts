@@ -1,4 +1,5 @@
 /** An intention: one source of a `service-intentions` entry, together with its destination. */
+import { urlOf } from '../../../../sdk/src/transport/request.ts'
 import { compareText } from '../../../base/order.ts'
 import { membersOf } from '../../../records/decode.ts'
 import { field, record } from '../../../records/record.ts'
@@ -45,7 +46,9 @@ export { defaultPolicyHeader } from './routes.ts'
 
 /** Returns the path and query string for reading the intentions that protect a service. */
 export function matchPath(destination: string): string {
-  return `/v1/connect/intentions/match?by=destination&name=${encodeURIComponent(queryName(destination))}`
+  return urlOf('GET /v1/connect/intentions/match', {
+    query: { by: 'destination', name: queryName(destination) },
+  })
 }
 
 /** Parses the response to a `matchPath` request. */

@@ -1,4 +1,5 @@
 /** The part of the state that only a mesh gateway has: all services of its datacenter, and the gateways of the others. */
+import { urlOf } from '../../../../sdk/src/transport/request.ts'
 import { decodeJson } from '../../../follow/follow.ts'
 import { isPartial } from '../../../ports/request.ts'
 import { foldCase } from '../../../state/topics.ts'
@@ -31,7 +32,7 @@ const servicesQuery: Query<{ readonly names: readonly string[]; readonly hasHidd
 /** Keyed by case-folded name. */
 const resolversQuery: Query<ReadonlyMap<string, ServiceResolver>> = {
   subject: 'the service-resolver entries',
-  target: '/v1/config/service-resolver?stale',
+  target: urlOf('GET /v1/config/{kind}', { path: { kind: 'service-resolver' }, query: { stale: true } }),
   decode(reply) {
     const all = (decodeJson(reply) as unknown[]).map((json) => entryFromJson('service-resolver', json))
     return new Map(all.map((each) => [foldCase(each.name), each]))
@@ -41,7 +42,7 @@ const resolversQuery: Query<ReadonlyMap<string, ServiceResolver>> = {
 /** This endpoint cannot block, so it is polled. The response is ordered by round trip time, so it is sorted here. */
 const datacentersQuery: Query<readonly string[]> = {
   subject: 'the list of datacenters',
-  target: '/v1/catalog/datacenters',
+  target: urlOf('GET /v1/catalog/datacenters'),
   decode: (reply) => (decodeJson(reply) as string[]).toSorted(),
 }
 

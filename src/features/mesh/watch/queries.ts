@@ -1,6 +1,7 @@
 /** A proxy's queries to its agent. Registry reads use `?stale`, so a client agent serves them from its cache. */
+import { urlOf, type ResponseOf } from '../../../../sdk/src/transport/request.ts'
 import { decodeJson } from '../../../follow/follow.ts'
-import { apiRequest, isPartial, type ApiHandler } from '../../../ports/request.ts'
+import { apiCall, apiRequest, isPartial, type ApiHandler } from '../../../ports/request.ts'
 import { serviceProxy, type ServiceProxy } from '../../../records/proxy.ts'
 import { serviceFields } from '../../../records/service.ts'
 import { leaf, roots, type Leaf, type Roots } from '../ca/records.ts'
@@ -22,14 +23,14 @@ import type {
   UpstreamState,
 } from './proxy-state.ts'
 
-const escaped = (text: string): string => encodeURIComponent(text.toWellFormed())
+const stale = { stale: true } as const
 const quoted = JSON.stringify
 
 /** The result's `kind` may not be a proxy kind. */
 export function registrationQuery(id: string, agentAddress?: string): Query<Registration> {
   return {
     subject: `the registration of ${quoted(id)}`,
-    target: `/v1/agent/service/${escaped(id)}`,
+    target: urlOf('GET /v1/agent/service/{id}', { path: { id: id.toWellFormed() } }),
     decode(reply) {
       const json = decodeJson(reply) as Readonly<Record<string, unknown>>
       return {
@@ -49,7 +50,7 @@ export function registrationQuery(id: string, agentAddress?: string): Query<Regi
 
 export const rootsQuery: Query<Roots> = {
   subject: 'the root certificates',
-  target: '/v1/agent/connect/ca/roots?stale',
+  target: urlOf('GET /v1/agent/connect/ca/roots', { query: stale }),
   decode(reply) {
     const answer = roots.fromJson(decodeJson(reply))
     if (answer.roots.length === 0) throw new Error('the certificate authority has no root yet')
@@ -58,10 +59,13 @@ export const rootsQuery: Query<Roots> = {
 }
 
 export function leafQuery(service: string, dnsNames: readonly string[] = []): Query<Leaf> {
-  const query = dnsNames.map((name) => `dns-san=${escaped(name)}`).join('&')
+  const query = { 'dns-san': dnsNames.map((name) => name.toWellFormed()) }
   return {
     subject: `the certificate of ${quoted(service)}`,
-    target: `/v1/agent/connect/ca/leaf/${escaped(service)}${query && `?${query}`}`,
+    target: urlOf('GET /v1/agent/connect/ca/leaf/{service}', {
+      path: { service: service.toWellFormed() },
+      query,
+    }),
     checksToken: true,
     decode: (reply) => leaf.fromJson(decodeJson(reply)),
   }
@@ -73,7 +77,10 @@ export function entryQuery<Kind extends EntryKind>(
 ): Query<EntryOf<Kind> | undefined> {
   return {
     subject: `the entry ${kind}/${name}`,
-    target: `/v1/config/${kind}/${escaped(name)}?stale`,
+    target: urlOf('GET /v1/config/{kind}/{name}', {
+      path: { kind, name: name.toWellFormed() },
+      query: stale,
+    }),
     mayBeAbsent: true,
     decode: (reply) => (reply.status === 404 ? undefined : entryFromJson(kind, decodeJson(reply))),
   }
@@ -101,8 +108,8 @@ async function allowsUnknownSource(Target: string, ask: ApiHandler): Promise<boo
     datacenter: 'any',
     service: 'no-such-caller',
   })
-  const reply = await ask(apiRequest('POST', '/v1/agent/connect/authorize', { Target, ClientCertURI }))
-  const { Authorized, Reason } = decodeJson(reply) as { Authorized: boolean; Reason: string }
+  const reply = await ask(apiCall('POST /v1/agent/connect/authorize', { body: { Target, ClientCertURI } }))
+  const { Authorized, Reason } = decodeJson(reply) as ResponseOf<'POST /v1/agent/connect/authorize'>
   if (Reason.startsWith('Matched')) throw new Error('the agent still applies an earlier intention')
   return Authorized
 }
@@ -123,7 +130,10 @@ export function allowedQuery(proxy: ServiceProxy, { defaultAllow }: Intentions):
 export function gatewayServicesQuery(gateway: string): Query<readonly GatewayService[]> {
   return {
     subject: `the services of the gateway ${quoted(gateway)}`,
-    target: `/v1/catalog/gateway-services/${escaped(gateway)}?stale`,
+    target: urlOf('GET /v1/catalog/gateway-services/{gateway}', {
+      path: { gateway: gateway.toWellFormed() },
+      query: stale,
+    }),
     decode: (reply) => gatewayServices.fromJson(decodeJson(reply)),
   }
 }
@@ -161,10 +171,17 @@ export function endpointsQuery(
   const { service, datacenter } = selection
   const { filter, onlyPassing } = selection.subset
   const isRemote = datacenter !== discovery.datacenter
-  const query = `${isRemote ? `&dc=${escaped(datacenter)}` : ''}${filter && `&filter=${escaped(filter)}`}`
+  const query = {
+    ...stale,
+    dc: isRemote && datacenter.toWellFormed(),
+    filter: filter.toWellFormed() || undefined,
+  }
   return {
     subject: `the instances of ${quoted(service)} in ${datacenter}`,
-    target: `/v1/health/${discovery.instances}/${escaped(service)}?stale${query}`,
+    target: urlOf(`GET /v1/health/${discovery.instances}/{service}`, {
+      path: { service: service.toWellFormed() },
+      query,
+    }),
     variant: discovery.skipsImports ? `${onlyPassing} local` : String(onlyPassing),
     mayMissToken: isRemote,
     decode(reply) {
@@ -207,10 +224,14 @@ export function preparedQuery(
 ): Query<UpstreamState> {
   const { trustDomain } = own
   const sni = querySni({ trustDomain, datacenter, service: name })
-  const dcParameter = datacenter === own.datacenter ? '' : `&dc=${escaped(datacenter)}`
+  const query = {
+    ...stale,
+    connect: 'true',
+    dc: datacenter !== own.datacenter && datacenter.toWellFormed(),
+  } as const
   return {
     subject: `the prepared query ${quoted(name)}`,
-    target: `/v1/query/${escaped(name)}/execute?stale&connect=true${dcParameter}`,
+    target: urlOf('GET /v1/query/{query}/execute', { path: { query: name.toWellFormed() }, query }),
     variant: sni,
     mayMissToken: true,
     isPolled: true,

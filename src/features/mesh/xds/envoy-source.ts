@@ -1,7 +1,7 @@
 /** The resources of an Envoy whose node ID is a proxy or gateway of this agent. */
 import { tokenHeader } from '../../../api/rights.ts'
 import type { Logger } from '../../../base/logger.ts'
-import { apiRequest, type ApiHandler } from '../../../ports/request.ts'
+import { apiCall, type ApiHandler } from '../../../ports/request.ts'
 import type { CertificateFile } from '../ca/certificate-files.ts'
 import { entryLabel } from '../entries/entry.ts'
 import { loadingIn } from './loading.ts'
@@ -119,7 +119,7 @@ function warnIfOld({ node }: Client, { log }: Parts): void {
 }
 
 async function noteIfUnknown({ node, token }: Client, { api, log }: Parts): Promise<void> {
-  const request = apiRequest('GET', `/v1/agent/service/${encodeURIComponent(node.id)}`)
+  const request = apiCall('GET /v1/agent/service/{id}', { path: { id: node.id } })
   const { status } = await api({ ...request, headers: token === undefined ? {} : { [tokenHeader]: token } })
   if (status === 404)
     log.warn(

@@ -1,4 +1,5 @@
 /** Finds the gRPC port of the agent. */
+import type { AgentSelf } from '../../../../../sdk/src/gen/api.ts'
 import { withoutLogin } from '../../../../net/without-login.ts'
 import { lookupOne } from '../../../../net/dial/lookup.ts'
 import { resolve } from 'node:path'
@@ -6,13 +7,14 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { ApiResponse } from '../../../../api/client/client.ts'
 import { isAnyAddress, parseAddress, type Address } from '../../../../base/address.ts'
 import { readAuthorities, UnusableFile } from '../../../../config/tls-files.ts'
-import type { AgentApi } from '../../../agent-api.ts'
+import type { AgentApi, Answer } from '../../../agent-api.ts'
 import { CliError } from '../../../cli-error.ts'
 import type { CliEnvironment } from '../../../environment.ts'
 import type { AgentPort } from './bootstrap.ts'
 import type { EnvoyFlags } from './flags.ts'
 
-interface Self {
+/** The description leaves these two fields open. */
+interface Ports {
   readonly xDS?: { readonly Ports?: { readonly Plaintext: number; readonly TLS: number } }
   readonly DebugConfig?: Readonly<Partial<Record<'GRPCAddrs' | 'GRPCTLSAddrs', readonly string[]>>>
 }
@@ -88,8 +90,8 @@ export async function askAgent(
   client: string,
 ): Promise<string> {
   const response = await readSelf(api)
-  const { status, body } = response
-  const { xDS, DebugConfig } = status === 200 ? api.read<Self>(body) : ({} as Self)
+  const { status, json } = response
+  const { xDS, DebugConfig } = (status === 200 ? json() : {}) as Ports
   const { Plaintext = -1, TLS = -1 } = xDS?.Ports ?? {}
   if (TLS > 0 && (hasAuthorities || Plaintext <= 0)) return urlOf('https', TLS, DebugConfig?.GRPCTLSAddrs)
   if (Plaintext > 0) return urlOf('http', Plaintext, DebugConfig?.GRPCAddrs)
@@ -110,10 +112,10 @@ const isUnresolved = ({ headers }: ApiResponse): boolean =>
   headers['x-proconsul-error'] === 'access.unresolved'
 
 /** An agent that has just started cannot check the token before it reaches a server. */
-async function readSelf(api: AgentApi): Promise<ApiResponse> {
+async function readSelf(api: AgentApi): Promise<Answer<AgentSelf>> {
   for (const untilMs = performance.now() + unresolvedWaitMs; ; await sleep(retryMs)) {
     // The token of a service usually lacks agent:read.
-    const response = await api.send('GET', '/v1/agent/self', { accept: 403 })
+    const response = await api.send('GET /v1/agent/self', { accept: 403 })
     if (!isUnresolved(response) || performance.now() >= untilMs) return response
   }
 }

@@ -1,4 +1,4 @@
-import type { AgentService } from '../../../../../sdk/src/index.ts'
+import type { AgentService } from '../../../../../sdk/src/gen/api.ts'
 import { formatAddress, type Address } from '../../../../base/address.ts'
 import { thisHost } from '../../../../config/host.ts'
 import { entryFromJson } from '../../../../features/mesh/entries/entry.ts'
@@ -104,7 +104,7 @@ async function chooseId(
     const name = flags.service || kind
     const registration = gatewayRegistration(flags, { kind, id: id || name, name }, places, thisHost())
     for (const warning of addressWarnings(flags, thisHost())) cli.printError(`Warning: ${warning}`)
-    await api.send('PUT', '/v1/agent/service/register', { body: JSON.stringify(registration) })
+    await api.send('PUT /v1/agent/service/register', { body: registration })
     if (!flags.bootstrap) cli.print(`Registered service: ${name}\n`)
     return id || name
   }
@@ -112,7 +112,7 @@ async function chooseId(
   if (serviceId) return sidecarFor(api, serviceId)
   if (!kind)
     throw new CliError('No proxy ID specified. One of -proxy-id, -sidecar-for, or -gateway is required')
-  const ids = Object.values(await api.get<Record<string, AgentService>>('/v1/agent/services'))
+  const ids = Object.values(await api.call('GET /v1/agent/services'))
     .filter(({ Kind, Service }) => Kind === kind && (!flags.service || Service === flags.service))
     .map(({ ID }) => ID)
   if (ids[0] === undefined)
@@ -122,14 +122,12 @@ async function chooseId(
 }
 
 async function readProxy(id: string, api: AgentApi): Promise<AgentService> {
-  const { status, body } = await api.send('GET', `/v1/agent/service/${encodeURIComponent(id)}`, {
-    accept: 404,
-  })
-  if (status === 404)
+  const service = await api.find('GET /v1/agent/service/{id}', { path: { id } })
+  if (!service)
     throw new CliError(
       `The agent at ${api.address} has no service with the ID ${JSON.stringify(id)}; register the proxy there first`,
     )
-  const service = api.read<AgentService>(body)
+
   const served = ['connect-proxy', 'ingress-gateway', 'api-gateway', 'terminating-gateway', 'mesh-gateway']
   if (served.includes(service.Kind ?? '')) return service
   const is = service.Kind
@@ -140,11 +138,11 @@ async function readProxy(id: string, api: AgentApi): Promise<AgentService> {
 
 async function adminAccessLogs({ flags, api }: Context): Promise<readonly EnvoyJson[]> {
   if (!flags['no-central-config']) {
-    const { status, body } = await api.send('GET', '/v1/config/proxy-defaults/global', {
+    const entry = await api.find('GET /v1/config/{kind}/{name}', {
+      path: { kind: 'proxy-defaults', name: 'global' },
       query: { stale: true },
-      accept: 404,
     })
-    const logs = status === 404 ? [] : accessLogs(entryFromJson('proxy-defaults', api.read(body)).accessLogs)
+    const logs = entry ? accessLogs(entryFromJson('proxy-defaults', entry).accessLogs) : []
     if (logs.length > 0) return logs
   }
   const path = flags['admin-access-log-path']

@@ -1,5 +1,6 @@
 /** The flags of gateways, and their registration. */
 import { isIP } from 'node:net'
+import type { ServiceRegistration } from '../../../../../sdk/src/gen/api.ts'
 import { formatAddress, isAnyAddress, parseAddress, type Address } from '../../../../base/address.ts'
 import { isLoopback } from '../../../../net/dial/loopback.ts'
 import { readWords } from '../../../../config/addresses.ts'
@@ -61,7 +62,7 @@ export function gatewayRegistration(
   { kind, id, name }: Record<'kind' | 'id' | 'name', string>,
   places: EnvoyPlaces,
   host: Host,
-): object {
+): ServiceRegistration {
   const lan = gatewayAddress('-address', flags.address, host)
   const wan = gatewayAddress('-wan-address', flags['wan-address'], host)
   const config = bindConfig(flags['bind-address'] ?? [], { lan, wan }, host)
@@ -108,7 +109,7 @@ function bindConfig(
   binds: readonly string[],
   { lan, wan }: Record<'lan' | 'wan', Address>,
   host: Host,
-): object | undefined {
+): Record<string, unknown> | undefined {
   if (binds.length > 0) {
     const addresses = binds.map((bind) => {
       const [, name, address] = /^([^=]+)=(.+)$/.exec(bind) ?? []

@@ -1,4 +1,5 @@
 /** The agent's cache of the CA roots. It watches the servers after the first request, and keeps working without them. */
+import { urlOf } from '../../../../../sdk/src/transport/request.ts'
 import type { Clock } from '../../../../base/clock.ts'
 import { Listeners } from '../../../../base/listeners.ts'
 import type { Stop } from '../../../../base/stop.ts'
@@ -6,7 +7,6 @@ import { encodeJson } from '../../../../consul-json/encode.ts'
 import { createFollow, decodeJson, type FollowParts } from '../../../../follow/follow.ts'
 import { Replica, type ReplicaQuery } from '../../../../follow/replica.ts'
 import { indexIn, type ApiReply } from '../../../../ports/request.ts'
-import { agentRootsPath } from '../paths.ts'
 import { roots, type Roots } from '../records.ts'
 import { currentRoots, untilRemovalMs } from '../validity.ts'
 
@@ -18,7 +18,7 @@ export interface RootsCopy {
 
 const query: ReplicaQuery<RootsCopy> = {
   subject: "the service mesh's root certificates",
-  target: `${agentRootsPath}?stale`,
+  target: urlOf('GET /v1/agent/connect/ca/roots', { query: { stale: true } }),
   decode(reply, _, last) {
     const index = indexIn(reply) || 1
     if (index === last?.index && reply.body.equals(last.reply.body)) return last
