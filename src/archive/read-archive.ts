@@ -1,10 +1,11 @@
 import { createHash } from 'node:crypto'
+import { buffer } from 'node:stream/consumers'
 import { pipeline } from 'node:stream/promises'
 import { createGunzip } from 'node:zlib'
+import { extract, type Header } from 'tar-stream'
 import { failure, type RegistryError } from '../base/failure.ts'
 import { files, type ArchiveMeta } from './archive-meta.ts'
-import { ByteReader } from './byte-reader.ts'
-import { blockBytes, chunkBytes, paddingOf, readTarHeader, type TarEntry } from './tar.ts'
+import { chunkBytes } from './tar.ts'
 
 export type { ArchiveMeta }
 
@@ -16,69 +17,75 @@ export interface OpenArchive {
 
 /** Limit for the files other than the state. */
 const smallFileBytesMax = 1_048_576
+const headerBytes = 512
+
+type Entry = AsyncIterable<Buffer> & { readonly header: Header }
+type Entries = AsyncIterator<Entry, undefined>
 
 /** Reads up to the state. Error messages are Consul's, because users search for them. */
 export async function openArchive(archive: AsyncIterable<Buffer> | Iterable<Buffer>): Promise<OpenArchive> {
+  // A small upload can unpack to any amount of padding, which the library would skip without end.
+  let [bytes, bytesMax] = [0, 3 * smallFileBytesMax]
+  async function* limited(unpacked: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+    for await (const chunk of unpacked) {
+      if ((bytes += chunk.length) > bytesMax) throw new Error('unexpected data after the last file')
+      yield chunk
+    }
+  }
+  const tar = extract()
+  const entries = tar[Symbol.asyncIterator]() as Entries
   const gunzip = createGunzip({ chunkSize: chunkBytes })
-  // The reader of `gunzip` receives the error too.
-  pipeline(archive, gunzip).catch(() => {})
-  const reader = new ByteReader(gunzip as AsyncIterable<Buffer>)
-  const first = await reader.read(blockBytes).catch((error: unknown) => {
-    throw failure('api.failed', { reason: `failed to decompress snapshot: ${reasonOf(error)}` })
-  })
-  const sums = new Map<string, string>()
+  // The reader of `entries` receives the error too.
+  pipeline(archive, gunzip, limited, tar as unknown as NodeJS.WritableStream).catch(() => {})
   try {
-    const metaEntry = entryOf(first)
-    if (metaEntry.name !== files.meta) throw unexpected(metaEntry)
-    const metaBytes = await readSmall(reader, metaEntry)
-    sums.set(files.meta, sha256(metaBytes))
+    const metaBytes = await readSmall(await next(entries, files.meta))
     const meta = parseMeta(metaBytes)
-    const stateEntry = entryOf(await reader.read(blockBytes))
-    if (stateEntry.name !== files.state) throw unexpected(stateEntry)
-    return { meta, state: readState(reader, stateEntry, sums) }
+    const state = await next(entries, files.state)
+    bytesMax += state.header.size
+    return { meta, state: readState(entries, state, new Map([[files.meta, sha256(metaBytes)]])) }
   } catch (error) {
-    await reader.close()
-    throw unreadable(reasonOf(error))
+    tar.destroy()
+    if (bytes >= headerBytes) throw unreadable(reasonOf(error))
+    throw failure('api.failed', { reason: `failed to decompress snapshot: ${reasonOf(error)}` })
   }
 }
 
-async function* readState(
-  reader: ByteReader,
-  entry: TarEntry,
-  sums: Map<string, string>,
-): AsyncGenerator<Buffer> {
+async function* readState(entries: Entries, state: Entry, sums: Map<string, string>): AsyncGenerator<Buffer> {
   try {
     const hash = createHash('sha256')
-    for await (const chunk of reader.stream(entry.size)) {
+    for await (const chunk of state) {
       hash.update(chunk)
       yield chunk
     }
     sums.set(files.state, hash.digest('hex'))
-    await reader.read(paddingOf(entry.size))
-    const last = entryOf(await reader.read(blockBytes))
-    if (last.name !== files.sums && last.name !== '') throw unexpected(last)
-    checkSums((await readSmall(reader, last)).toString(), sums)
-    await reader.finish(smallFileBytesMax)
+    const { value: last } = await entries.next()
+    if (last && last.header.name !== files.sums) throw unexpected(last)
+    checkSums(last ? (await readSmall(last)).toString() : '', sums)
+    // Only at its end can the source report that it is incomplete.
+    const { value: further } = await entries.next()
+    if (further) throw unexpected(further)
   } catch (error) {
     const part = sums.has(files.state) ? '' : 'failed to read or write snapshot data: '
     throw unreadable(`${part}${reasonOf(error)}`)
   } finally {
-    await reader.close()
+    await entries.return?.()
   }
 }
 
-function entryOf(block: Buffer): TarEntry {
-  const entry = readTarHeader(block)
-  if (!entry) throw new Error('failed reading snapshot: archive/tar: invalid tar header')
+async function next(entries: Entries, name: string): Promise<Entry> {
+  const { value: entry } = await entries.next()
+  if (!entry) throw new Error('unexpected EOF')
+  if (entry.header.name !== name) throw unexpected(entry)
   return entry
 }
 
-async function readSmall(reader: ByteReader, { name, size }: TarEntry): Promise<Buffer> {
+async function readSmall(entry: Entry): Promise<Buffer> {
+  const { name, size } = entry.header
   if (size > smallFileBytesMax) throw new Error(`file "${name}" is too long (${size} bytes)`)
-  const content = await reader.read(size)
-  await reader.read(paddingOf(size))
-  return content
+  return buffer(entry)
 }
+
+const unexpected = ({ header }: Entry): Error => new Error(`unexpected file "${header.name}" in snapshot`)
 
 function parseMeta(bytes: Buffer): ArchiveMeta {
   try {
@@ -100,10 +107,6 @@ function checkSums(text: string, actual: ReadonlyMap<string, string>): void {
   }
 }
 
-function unexpected({ name }: TarEntry): Error {
-  return new Error(name === '' ? 'unexpected EOF' : `unexpected file "${name}" in snapshot`)
-}
-
 function unreadable(reason: string): RegistryError {
   return failure('api.failed', { reason: `failed to read snapshot file: ${reason}` })
 }
@@ -113,9 +116,12 @@ const sha256 = (bytes: Buffer): string => createHash('sha256').update(bytes).dig
 const goReasons: Readonly<Record<string, string>> = {
   Z_BUF_ERROR: 'unexpected EOF',
   Z_DATA_ERROR: 'gzip: invalid data',
+  'Unexpected end of data': 'unexpected EOF',
 }
 
 function reasonOf(error: unknown): string {
-  const { code = '', message } = error as NodeJS.ErrnoException
+  const { message, code = message } = error as NodeJS.ErrnoException
+  if (/^Invalid (?:tar )?header/.test(message))
+    return 'failed reading snapshot: archive/tar: invalid tar header'
   return goReasons[code] ?? message
 }

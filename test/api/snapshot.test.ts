@@ -1,11 +1,12 @@
+import { execFileSync, spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { connect } from 'node:net'
 import { Readable } from 'node:stream'
-import { text } from 'node:stream/consumers'
-import { gunzipSync, gzipSync } from 'node:zlib'
+import { buffer, text } from 'node:stream/consumers'
+import { gzipSync } from 'node:zlib'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { openArchive } from '../../src/archive/read-archive.ts'
-import { blockBytes, paddingOf, readTarHeader, tarEnd, tarHeader } from '../../src/archive/tar.ts'
+import { tarOf } from '../../src/archive/tar.ts'
 import { ApiClient, type ApiResponse } from '../../src/api/client/client.ts'
 import { startListener, type Listener } from '../../src/api/index.ts'
 import { ask, registryWorld } from '../support/api-world.ts'
@@ -34,22 +35,15 @@ const restore = (body: Buffer): Promise<ApiResponse> => client.request('PUT', '/
 type Files = Map<string, Buffer>
 
 function unpack(archive: Buffer): Files {
-  const tar = gunzipSync(archive)
-  const files: Files = new Map()
-  for (let at = 0; ;) {
-    const entry = readTarHeader(tar.subarray(at, at + blockBytes))
-    if (!entry?.name) return files
-    at += blockBytes
-    files.set(entry.name, tar.subarray(at, at + entry.size))
-    at += entry.size + paddingOf(entry.size)
-  }
+  const tar = (...args: string[]): Buffer => execFileSync('tar', args, { input: archive })
+  const names = tar('-tzf', '-').toString().trim().split('\n')
+  return new Map(names.map((name) => [name, tar('-xzOf', '-', name)]))
 }
 
-function pack(files: Files): Buffer {
-  const parts = [...files].flatMap(([name, content]) => {
-    return [tarHeader({ name, size: content.length }, 0), content, Buffer.alloc(paddingOf(content.length))]
-  })
-  return gzipSync(Buffer.concat([...parts, tarEnd]))
+async function pack(files: Files, padding = Buffer.alloc(0)): Promise<Buffer> {
+  const mtime = new Date(0)
+  const entries = [...files].map(([name, bytes]) => ({ name, size: bytes.length, mtime, content: [bytes] }))
+  return gzipSync(Buffer.concat([await buffer(tarOf(Readable.from(entries))), padding]))
 }
 
 test('a restore that announces no body is refused like an empty one', async () => {
@@ -137,16 +131,20 @@ test('an invalid archive is rejected with the reason, and nothing changes', asyn
     [good.subarray(0, 200), 'unexpected EOF'],
     [good.subarray(0, good.length - 60), 'failed to read snapshot file: '],
     [good.subarray(0, good.length - 4), 'unexpected EOF'],
-    [pack(new Map([...files, ['state.bin', altered]])), 'snapshot'],
+    [await pack(new Map([...files, ['state.bin', altered]])), 'snapshot'],
     [
-      pack(new Map([...files, ['SHA256SUMS', Buffer.alloc(sums.length, '0')]])),
+      await pack(new Map([...files, ['SHA256SUMS', Buffer.alloc(sums.length, '0')]])),
       'file missing for "meta.json"',
     ],
-    [pack(new Map([...files].slice(0, 2))), 'file missing for "meta.json"'],
-    [pack(new Map([['foo', foreign], ...files])), 'unexpected file "foo" in snapshot'],
-    [pack(new Map([...files, ['state.bin', foreign]])), 'hash check failed'],
+    [await pack(new Map([...files].slice(0, 2))), 'file missing for "meta.json"'],
+    [await pack(new Map([...files, ['foo', foreign]])), 'unexpected file "foo" in snapshot'],
+    [await pack(files, Buffer.alloc(2 ** 23)), 'unexpected data after the last file'],
+    [await pack(new Map([['meta.json', Buffer.alloc(2 ** 20 + 1)]])), 'file "meta.json" is too long'],
+    [gzipSync(Buffer.alloc(1_024, 'text')), 'archive/tar: invalid tar header'],
+    [await pack(new Map([['foo', foreign], ...files])), 'unexpected file "foo" in snapshot'],
+    [await pack(new Map([...files, ['state.bin', foreign]])), 'hash check failed'],
     [
-      pack(new Map([...files, ['state.bin', Buffer.from('text')]])),
+      await pack(new Map([...files, ['state.bin', Buffer.from('text')]])),
       'it is not a snapshot of Proconsul or Consul',
     ],
   ]
@@ -169,7 +167,16 @@ test('an archive is read from chunks of any length', async () => {
   expect(size).toBe(meta.Size)
 })
 
-test('the size of a file beyond 8 GiB is kept', () => {
-  const entry = { name: 'state.bin', size: 2 ** 40 + 1 }
-  expect(readTarHeader(tarHeader(entry, 0))).toEqual(entry)
+test.each([
+  ['a size beyond 8 GiB', 'state.bin', 2 ** 40 + 1],
+  ['a name beyond 100 bytes', `debug/${'n'.repeat(150)}.json`, 4_096],
+])('%s is kept', async (_, name, size) => {
+  const content = [Buffer.alloc(2_048), Buffer.alloc(2_048)]
+  const start: Buffer[] = []
+  for await (const chunk of tarOf(Readable.from([{ name, size, mtime: new Date(0), content }]))) {
+    start.push(chunk)
+    if (chunk === content[0]) break
+  }
+  const listing = spawnSync('tar', ['-tvf', '-'], { input: Buffer.concat(start), encoding: 'utf8' }).stdout
+  expect(listing).toMatch(new RegExp(` ${size} .* ${name}\n`))
 })
