@@ -206,8 +206,16 @@ describe('a SOCKS5 proxy', () => {
   test('may refuse', async () => {
     const { through } = await aProxy('', 2)
     await expect(through.send({ url: 'http://web.invalid' })).rejects.toThrow(
-      'the proxy refused to connect to web.invalid:80: its rules forbid it',
+      'the proxy did not connect to web.invalid:80: Socks5 proxy rejected connection - NotAllowed',
     )
+  })
+
+  test('is not asked for a name that SOCKS5 cannot carry', async () => {
+    const { said, through } = await aProxy('')
+    await expect(through.send({ url: `http://${'a.'.repeat(130)}invalid` })).rejects.toThrow(
+      'allows 255 bytes',
+    )
+    expect(said).toEqual([])
   })
 
   test('that is silent keeps no connection after a cancelled request', async () => {
