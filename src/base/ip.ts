@@ -1,4 +1,5 @@
 /** Converts IP addresses between text and network bytes. */
+import ipaddr from 'ipaddr.js'
 
 const mappedPrefix = Buffer.from('00000000000000000000ffff', 'hex')
 
@@ -31,7 +32,7 @@ export function parseIpAsWritten(text: string): Buffer | undefined {
   return text.includes(':') ? parseIpv6(text.replace(/^([^%]*)%.*$/, '$1')) : parseIpv4(text)
 }
 
-/** Written by hand for speed: the gossip state sent to another member contains thousands of addresses. */
+/** The library takes ten times as long, and the gossip state that is sent to another member has thousands of addresses. */
 function parseIpv4(text: string): Buffer | undefined {
   const bytes = Buffer.alloc(4)
   let [at, digits] = [0, 0]
@@ -51,40 +52,17 @@ function parseIpv4(text: string): Buffer | undefined {
 }
 
 function parseIpv6(text: string): Buffer | undefined {
-  const lastColon = text.lastIndexOf(':')
-  const ipv4 = text.includes('.') ? parseIpv4(text.slice(lastColon + 1)) : undefined
-  if (text.includes('.') && !ipv4) return undefined
-  const hex = ipv4 ? `${text.slice(0, lastColon + 1)}${ipv4.toString('hex').replace(/^.{4}/, '$&:')}` : text
-  const halves = hex.split('::')
-  const [head = [], tail = []] = halves.map((half) => (half === '' ? [] : half.split(':')))
-  const missing = 8 - head.length - tail.length
-  if (halves.length > 2 || (halves.length === 2 ? missing < 1 : missing !== 0)) return undefined
-  const groups = [...head, ...Array<string>(missing).fill('0'), ...tail]
-  if (!groups.every((group) => /^[\da-f]{1,4}$/i.test(group))) return undefined
-  return Buffer.from(groups.map((group) => group.padStart(4, '0')).join(''), 'hex')
+  // In a dotted ending, the library would accept hexadecimal numbers, and read `::10.0.0.4` as `::ffff:10.0.0.4`.
+  const start = text.slice(0, text.lastIndexOf(':') + 1)
+  const ending = parseIpv4(text.slice(start.length))?.toString('hex').replace(/^.{4}/, '$&:')
+  const hex = ending ? start + ending : text
+  if (hex.includes('.') || !ipaddr.IPv6.isValid(hex)) return undefined
+  return Buffer.from(ipaddr.IPv6.parse(hex).toByteArray())
 }
 
 /** The shortest form, as in URLs. Returns undefined unless there are 4 or 16 bytes. */
 export function formatIp(given: Uint8Array): string | undefined {
   const bytes = unmapped(given)
   if (bytes.length === 4) return bytes.join('.')
-  if (bytes.length !== 16) return undefined
-  const groups = Array.from(
-    { length: 8 },
-    (_, at) => ((bytes[2 * at] as number) << 8) | (bytes[2 * at + 1] as number),
-  )
-  const zeros = longestZeroRun(groups)
-  const hex = groups.map((group) => group.toString(16))
-  if (zeros.length < 2) return hex.join(':')
-  return `${hex.slice(0, zeros.start).join(':')}::${hex.slice(zeros.start + zeros.length).join(':')}`
-}
-
-function longestZeroRun(groups: readonly number[]): { start: number; length: number } {
-  let best = { start: 0, length: 0 }
-  for (let start = 0; start < groups.length; start++) {
-    let end = start
-    while (groups[end] === 0) end += 1
-    if (end - start > best.length) best = { start, length: end - start }
-  }
-  return best
+  return bytes.length === 16 ? new ipaddr.IPv6([...bytes]).toRFC5952String() : undefined
 }

@@ -1,6 +1,7 @@
 /**
  * Chooses the proxy for a request from environment variables, with the rules of Go and therefore of Consul.
  */
+import ipaddr from 'ipaddr.js'
 import { parseIp } from '../base/ip.ts'
 
 type Environment = Readonly<Record<string, string | undefined>>
@@ -53,20 +54,16 @@ function matches(exception: string, { host, port }: Target): boolean {
   const [, name = exception, onlyPort = port] = /^(\[.*\]|[^:]*):(\d+)$/.exec(exception) ?? []
   if (name === '' || onlyPort !== port) return false
   const [address = '', length] = name.replace(/^\[|\]$/g, '').split('/')
-  const network = bitsOf(address)
-  if (network !== undefined) {
-    const bits = bitsOf(host)
-    const isWhole = length === undefined
-    return (
-      bits?.length === network.length && bits.startsWith(isWhole ? network : network.slice(0, Number(length)))
-    )
+  const [network, ip] = [ipOf(address), ipOf(host)]
+  if (network) {
+    const width = network.toByteArray().length * 8
+    return ip?.kind() === network.kind() && ip.match(network, Math.min(Number(length ?? width), width))
   }
   const domain = name.replace(/^\*\./, '.')
   return domain.startsWith('.') ? host.endsWith(domain) : host === domain || host.endsWith(`.${domain}`)
 }
 
-/** Returns the 32 or 128 binary digits of an IP address, or undefined if it is none. */
-function bitsOf(text: string): string | undefined {
+function ipOf(text: string): ipaddr.IPv4 | ipaddr.IPv6 | undefined {
   const bytes = parseIp(text)
-  return bytes && Array.from(bytes, (byte) => byte.toString(2).padStart(8, '0')).join('')
+  return bytes && ipaddr.fromByteArray([...bytes])
 }

@@ -12,6 +12,7 @@ test('every notation of an address gives the same bytes', async () => {
   )
   expect(parseIp('::1')?.toString('hex')).toBe('1'.padStart(32, '0'))
   expect(parseIp('fd00::a:0:1')?.toString('hex')).toBe('fd00000000000000'.padEnd(20, '0') + '000a00000001')
+  expect(parseIp('::1.2.3.4')).toEqual(parseIp('::102:304'))
   expect(parseIp('[::1]')).toEqual(parseIp('::1'))
 })
 
@@ -35,6 +36,9 @@ test.each([
   '1:2:3:4:5:6:7:8:9',
   'fd00::g',
   '::1.2.3',
+  '::ffff:0x1.1.1.1',
+  '0x7f.0.0.1',
+  '10.1',
   '[10.0.0.1]',
   '[::1',
 ])('%j is not an address', (text) => {
