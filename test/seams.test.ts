@@ -53,6 +53,7 @@ const shared: Readonly<Record<string, string>> = {
   'src/api/call.ts noQuery': 'empty for ever',
   'src/api/rights.ts allRights': 'allows everything for ever',
   'src/base/budget.ts unlimited': 'never runs out',
+  'src/records/decode.ts lenientUtf8': 'keeps nothing between calls',
   'src/features/history/service-timeline.ts noChecks': 'empty for ever',
   'src/features/mesh/envoy/callers.ts steps': 'a pure function of a character',
   'src/features/mesh/xds/encode.ts types': 'parts of the protocol, by their names',

@@ -374,6 +374,7 @@ const retiredIdioms: readonly { idiom: RegExp; use: string; except: readonly str
     except: ['src/agent/telemetry/conditions.ts'],
   },
   { idiom: /[`}] and \$\{[^}]+\} more`/, use: 'listSome or andMore', except: ['src/base/list-some.ts'] },
+  { idiom: /utf-16[bl]e|looksLikeUtf16|0xfe\b.*0xff\b/, use: 'decodeText', except: [] },
 ]
 
 test.each(retiredIdioms)('instead of $idiom, use $use', ({ idiom, except }) => {

@@ -2,9 +2,9 @@
 import { defaultNamespace } from '../domain/namespace.ts'
 import { exactText } from '../formats/exact-json.ts'
 import { buildHcl } from '../formats/hcl.ts'
+import { parseJson } from '../formats/json.ts'
 import { buildJson, keepMembers, Members, withoutTrailingCommas, type Member } from '../formats/members.ts'
 import { nearest } from '../formats/nearest.ts'
-import { parseJson } from '../formats/text.ts'
 import { isNamespaced, type Resource } from '../ports/access.ts'
 import {
   isPossibleLabel,

@@ -2,9 +2,9 @@
 import { readFile } from 'node:fs/promises'
 import { delimiter, dirname, join, resolve } from 'node:path'
 import { parse, type YAMLError } from 'yaml'
+import { decodeText } from '../formats/text.ts'
 import { proxyAt } from '../net/proxy.ts'
 import { trusting } from '../net/trust.ts'
-import { looksLikeUtf16 } from '../formats/text.ts'
 import type { CloudRequest, CloudContext } from './ask.ts'
 import { jsonFromProgram } from './credential-program.ts'
 import { readPodAccount } from './pod-account.ts'
@@ -50,18 +50,14 @@ export async function readCluster(chosen: string | undefined, cloud: CloudContex
 
 /** As lenient as `kubectl`. Parser errors would quote the line, which may hold a secret. */
 function sourceOf(file: string, bytes: Buffer): Source {
-  const encoding = looksLikeUtf16(bytes)
-    ? bytes[0] === 0xfe || bytes[0] === 0
-      ? 'utf-16be'
-      : 'utf-16le'
-    : 'utf-8'
-  const text = new TextDecoder(encoding).decode(bytes)
   try {
     return {
       file,
-      config: (parse(text, { uniqueKeys: false, merge: true, logLevel: 'error' }) ?? {}) as Kubeconfig,
+      config: (parse(decodeText(bytes), { uniqueKeys: false, merge: true, logLevel: 'error' }) ??
+        {}) as Kubeconfig,
     }
   } catch (error) {
+    if (error instanceof SyntaxError) throw new Error(`${file}: ${error.message}`, { cause: error })
     const { linePos, code } = error as Partial<YAMLError>
     const detail = linePos
       ? `line ${linePos[0].line} (${code?.toLowerCase().replaceAll('_', ' ')})`

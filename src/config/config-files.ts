@@ -1,7 +1,8 @@
 /** Finds and reads configuration files in JSON and HCL, which have different file names. */
 import { readFileSync, readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { decodeText, parseJson } from '../formats/text.ts'
+import { parseJson } from '../formats/json.ts'
+import { decodeText } from '../formats/text.ts'
 import type { Choices } from './choices.ts'
 import { buildHcl, parseHcl } from '../formats/hcl.ts'
 import { buildJson, keepMembers } from '../formats/members.ts'

@@ -1,24 +1,15 @@
 /** JSON, also with comments and trailing commas. */
-import { parseTree, printParseErrorCode, visit, type JSONVisitor, type Node } from 'jsonc-parser'
+import { parseTree, visit, type JSONVisitor, type Node } from 'jsonc-parser'
+import { firstMistakeIn } from '../formats/json.ts'
 import { faultAt, type Fault } from './problem.ts'
 import type { Tree } from './tree.ts'
 
 export function checkJson(text: string, format: 'json' | 'jsonc'): Fault | undefined {
-  const fault = firstFault(text, format === 'jsonc')
-  return fault && format === 'json' && !firstFault(text, true) ? { ...fault, code: 'needs-jsonc' } : fault
-}
-
-function firstFault(text: string, isLenient: boolean): Fault | undefined {
-  let fault: Fault | undefined
-  visit(
-    text,
-    {
-      onError: (code, offset) =>
-        void (fault ??= faultAt('syntax', text, offset, `JSON: ${printParseErrorCode(code)}`)),
-    },
-    { disallowComments: !isLenient, allowTrailingComma: isLenient },
+  const mistake = firstMistakeIn(text, format === 'jsonc')
+  const needsJsonc = mistake && format === 'json' && !firstMistakeIn(text, true)
+  return (
+    mistake && faultAt(needsJsonc ? 'needs-jsonc' : 'syntax', text, mistake.offset, `JSON: ${mistake.code}`)
   )
-  return fault
 }
 
 /** For text that has passed the check. */

@@ -7,7 +7,6 @@ export type ProblemCode =
   | 'locked'
   | 'expiring'
   | 'not-utf8'
-  | 'utf16'
   | 'syntax'
   | 'needs-jsonc'
   | 'too-deep'

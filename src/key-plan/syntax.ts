@@ -1,6 +1,6 @@
 /** Checks the syntax of values. Each parser is loaded at its first use. */
-import { looksLikeUtf16 } from '../formats/text.ts'
-import { faultAt, type Fault } from './problem.ts'
+import { decodeText } from '../formats/text.ts'
+import type { Fault } from './problem.ts'
 
 export const formats = ['json', 'jsonc', 'yaml', 'toml', 'xml', 'none'] as const
 export type Format = (typeof formats)[number]
@@ -18,12 +18,10 @@ export function formatOf(name: string): Format {
 
 /** The text for a parser: without a byte-order mark, and with LF at the ends of lines. */
 export function decode(bytes: Uint8Array): string | Fault {
-  if (looksLikeUtf16(bytes)) return { code: 'utf16', line: 1, column: 1 }
   try {
-    return withLf(new TextDecoder('utf-8', { fatal: true }).decode(bytes))
+    return withLf(decodeText(bytes))
   } catch {
-    const text = new TextDecoder().decode(bytes)
-    return faultAt('not-utf8', text, text.indexOf('\uFFFD'))
+    return { code: 'not-utf8' }
   }
 }
 

@@ -10,7 +10,7 @@ import { exactText } from '../formats/exact-json.ts'
 import { jsonExcess } from '../formats/json-limits.ts'
 import { mergeMembers, parseMerging, type Member } from '../formats/members.ts'
 import { failure } from '../base/failure.ts'
-import { looksLikeUtf16 } from '../formats/text.ts'
+import { decodeText } from '../formats/text.ts'
 
 /**
  * Converts a parsed JSON value to our type. `at` is its path, such as `Service.Port`, for the `DecodeError` that strict
@@ -35,13 +35,12 @@ export function decodeBody<T>(
   throw failure('api.bad-request', { reason: `${errorPrefix}: ${excess}; send less in one request` })
 }
 
+/** Go accepts invalid UTF-8 in JSON, so stored data may have it too. */
+const lenientUtf8 = new TextDecoder()
+
 /** Like `decodeBody` without limits, for configuration files and stored data, which must stay usable. */
 export function decodeTrusted<T>(body: Buffer, read: Reader<T>, errorPrefix: string): T {
-  return refusing(errorPrefix, () => {
-    if (looksLikeUtf16(body)) throw new DecodeError('this is UTF-16 text; send UTF-8')
-    const json = body.toString()
-    return read(parse(json.startsWith('\uFEFF') ? json.slice(1) : json), '')
-  })
+  return refusing(errorPrefix, () => read(parseBytes(body), ''))
 }
 
 /** Converts a reader's error, or a `SyntaxError`, to `api.bad-request`. */
@@ -285,6 +284,16 @@ function shown(value: unknown): string {
 }
 
 /** Parses the first value of the text and ignores the rest. */
+function parseBytes(body: Buffer): unknown {
+  try {
+    return parse(lenientUtf8.decode(body))
+  } catch (error) {
+    // If the body is not even UTF-8, that is the better explanation.
+    decodeText(body)
+    throw error
+  }
+}
+
 function parse(body: string): unknown {
   try {
     return parseMerging(body)

@@ -244,8 +244,8 @@ describe('an invalid policy is rejected:', () => {
       '{"key": {"a": {"policy": "deny"}}, "key": null}',
       'a rule must be written like this: key "…" { policy = "read" }',
     ],
-    ['{"acl": "read",, "key": {}}', 'At 1:16: unexpected "," in JSON'],
-    ['{,}', 'At 1:2: unexpected "," in JSON'],
+    ['{"acl": "read",, "key": {}}', 'At 1:16: property name expected in JSON'],
+    ['{,}', 'At 1:2: value expected in JSON'],
     ['key "a" { polcy = "read" }', 'key "a" has an unknown argument "polcy"; did you mean "policy"?'],
     ['key "a" { policy = "read" intentions = "read" }', 'key "a" has an unknown argument "intentions"'],
     ['key "a" { }', 'key "a" has no policy; use deny, read, list or write'],
@@ -260,7 +260,7 @@ describe('an invalid policy is rejected:', () => {
     ['{"key": {"a": "read"}}', 'a rule must be written like this: key "a" { policy = "read" }'],
     ['acl = "read"\nacl = "write"', 'At 2:1: the argument "acl" was set before; each can only be set once'],
     ['key "a" { policy = "read"', 'At 1:26: expected a name, got the end of the text'],
-    ['{"key"', 'At 1:7: unexpected end of text in JSON'],
+    ['{"key"', 'At 1:7: colon expected in JSON'],
   ])('%s', (text, reason) => {
     expect(() => readPolicy(text, 'request')).toThrow(new SyntaxError(reason))
   })

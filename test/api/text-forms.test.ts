@@ -189,6 +189,6 @@ test('a byte-order mark before a body means nothing, and UTF-16 is named', () =>
   const read = object({ Name: text })
   expect(decodeBody(Buffer.from('\uFEFF{"Name":"a"}'), read)).toEqual({ Name: 'a' })
   expect(() => decodeBody(Buffer.from('\uFEFF{"Name":"a"}', 'utf16le'), read)).toThrow(
-    'this is UTF-16 text; send UTF-8',
+    'this is not UTF-8 text; save it as UTF-8',
   )
 })

@@ -321,7 +321,7 @@ describe('requests of the commands', () => {
     await run(...args)
     expect(sent()).toMatchObject(body)
     writeFileSync(file, `\uFEFF${text}`, 'utf16le')
-    expect(JSON.stringify(await run(...args))).toContain('this is UTF-16 text; save it as UTF-8')
+    expect(JSON.stringify(await run(...args))).toContain('this is not UTF-8 text; save it as UTF-8')
   })
 
   test.each(['acl token list -token-file=', 'login -method=k8s -token-sink-file=unused -bearer-token-file='])(
@@ -330,7 +330,7 @@ describe('requests of the commands', () => {
       const file = join(folder, 'from-powershell')
       writeFileSync(file, '\uFEFFsecret\r\n', 'utf16le')
       const { stderr } = await run(...`${words}${file}`.split(' '))
-      expect(stderr).toContain('this is UTF-16 text; save it as UTF-8')
+      expect(stderr).toContain('this is not UTF-8 text; save it as UTF-8')
       expect(agent.asked).toEqual([])
     },
   )

@@ -14,5 +14,5 @@ test('set-config names the place of broken JSON, and does not quote the key', as
   const flags = [`-http-addr=${url}`, `-config-file=${file}`]
   const { code, stderr } = await runWith(['connect', 'ca', 'set-config', ...flags])
   expect([code, heard]).toEqual([1, []])
-  expect(stderr).toBe(`Error parsing config file: ${file} is not valid JSON at line 2 column 15\n`)
+  expect(stderr).toBe(`Error parsing config file: ${file}: At 2:15: invalid symbol in JSON\n`)
 })

@@ -89,7 +89,7 @@ test('an import may begin with a byte-order mark, and garbles no name in another
   writeFileSync(file, '[{"key": "Z\u00fcrich"}]', 'latin1')
   expect(await kv('import', `@${file}`)).toMatchObject({
     code: 1,
-    stderr: expect.stringMatching(/^.*At 1:12: .*Latin-1/),
+    stderr: expect.stringContaining('save it as UTF-8'),
   })
   expect(await keys()).toEqual([])
   writeFileSync(file, '\uFEFF[{"key": "Z\u00fcrich"}]')
@@ -145,7 +145,7 @@ test('an import that fails on its way names the key', async () => {
 })
 
 test.each([
-  ['[\n{"key": "a"},\n{"key": x}\n]', 'Unexpected token "x" in JSON (line 3 column 9)'],
+  ['[\n{"key": "a"},\n{"key": x}\n]', 'At 3:9: invalid symbol in JSON'],
   ['[{"key": "a"}, {"key": "b", "flags": "0"}]', 'entry 2 (key b): "flags" must be a number without quotes'],
 ])('kv import names the place of a mistake: %j', async (data, reason) => {
   const { code, stderr } = await runWith(['kv', 'import', data])

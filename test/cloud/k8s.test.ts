@@ -153,8 +153,16 @@ test('proxy-url leads through that proxy, also to an address of loopback', async
   ])
 })
 
-test.each<[string, (text: string) => string | Buffer]>([
-  ['in UTF-16, as PowerShell saves it', (text) => Buffer.from(`\ufeff${text}`, 'utf16le')],
+test('a kubeconfig in UTF-16 is refused with the remedy', async () => {
+  const cloud = await MockCloud.start(host, () => ({ items: [pod('10.0.0.1')] }))
+  const file = cloud.write('config', Buffer.from(`\ufeff${kubeconfig(cloud.origin)}`, 'utf16le'))
+  expect((await cloud.find(`provider=k8s kubeconfig=${file}`)).failures).toEqual([
+    `k8s: ${file}: this is not UTF-8 text; save it as UTF-8`,
+  ])
+})
+
+test.each<[string, (text: string) => string]>([
+  ['with a byte-order mark', (text) => `\ufeff${text}`],
   ['with a repeated key', (text) => `current-context: earlier${text}`],
   [
     'with an empty token beside its file',

@@ -66,7 +66,7 @@ export class MockCloud {
     return cloud
   }
 
-  write(name: string, content: string): string {
+  write(name: string, content: string | Buffer): string {
     const file = join(this.folder, name)
     writeFileSync(file, content)
     return file

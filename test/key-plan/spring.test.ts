@@ -25,7 +25,9 @@ test.each(springSamples)('%s with %j is expanded, also with a BOM and CRLF', asy
 test('only properties may be in Latin-1, and nothing in UTF-16', async () => {
   expect(await keysOf('a.properties', Buffer.from('b: ü\r\n', 'latin1'))).toEqual({ 'a/b': 'ü' })
   expect(await keysOf('a.yml', Buffer.from('b: ü', 'latin1'))).toMatchObject({ code: 'not-utf8' })
-  expect(await keysOf('a.properties', Buffer.from('b=1', 'utf16le'))).toMatchObject({ code: 'utf16' })
+  expect(await keysOf('a.properties', Buffer.from('\uFEFFb=1', 'utf16le'))).toMatchObject({
+    code: 'not-utf8',
+  })
 })
 
 const on = 'spring.config.activate.on'

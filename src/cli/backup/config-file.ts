@@ -1,8 +1,9 @@
 /** Reads the configuration files of Consul's snapshot agent as flags. */
 import { readFileSync } from 'node:fs'
 import { isObject } from '../../config/values.ts'
+import { parseJson } from '../../formats/json.ts'
 import { parseMerging } from '../../formats/members.ts'
-import { decodeText, parseJson } from '../../formats/text.ts'
+import { decodeText } from '../../formats/text.ts'
 import { CliError } from '../cli-error.ts'
 
 /** Settings below `snapshot_agent`, and their flags. `undefined`: has no effect. */

@@ -1,6 +1,7 @@
 /** Exports and imports keys as JSON. */
 import { existsSync } from 'node:fs'
 import { exactText } from '../../formats/exact-json.ts'
+import { parseJson } from '../../formats/json.ts'
 import { parseMerging } from '../../formats/members.ts'
 import { parseDurationMs } from '../../base/duration.ts'
 import { expiryRange, isExpiry } from '../../domain/key-expiry.ts'
@@ -8,7 +9,6 @@ import { decodeText } from '../../formats/text.ts'
 import { withoutTrailing } from '../../base/text-end.ts'
 import { clusterFlags, observing, type AgentApi, type Answer } from '../agent-api.ts'
 import { agentCommand } from '../command.ts'
-import { describeJsonError } from '../json-error.ts'
 import { findKeys, isMarkedFiltered } from '../keys.ts'
 import { mayHideKeys } from '../kv/requests.ts'
 import { CliError } from '../cli-error.ts'
@@ -173,13 +173,11 @@ async function textFor(name: string, answer: Promise<Answer<unknown>>): Promise<
 /** `argument`: the command-line argument that the data came from. */
 function readEntries(data: Buffer, argument: string): readonly Entry[] {
   let found: unknown
-  let text = ''
   try {
-    text = decodeText(data)
-    found = parseMerging(text)
+    found = parseJson(decodeText(data), parseMerging)
   } catch (error) {
     const remedy = existsSync(argument) ? `; to import the file, use @${argument}` : ''
-    throw new CliError(`Cannot unmarshal data: ${describeJsonError(text, error as Error)}${remedy}`)
+    throw new CliError(`Cannot unmarshal data: ${(error as Error).message}${remedy}`)
   }
   if (Array.isArray(found)) return found.map(readEntry)
   throw new CliError(

@@ -35,8 +35,7 @@ const sentences: Readonly<Record<ProblemCode, string | ((detail: string) => stri
     'the source has no keys to copy; check its name and -exclude, or use kv delete to remove keys',
   locked: 'a session holds this key; release the lock, or leave the key out with -exclude',
   expiring: 'this key expires, and would become permanent; delete it, or leave it out with -exclude',
-  'not-utf8': 'this is not UTF-8 text, perhaps Latin-1 or Windows-1252; save it as UTF-8',
-  utf16: 'this is UTF-16 text; save it as UTF-8',
+  'not-utf8': 'this is not UTF-8 text; save it as UTF-8',
   syntax: (detail) => `invalid ${detail}; correct it, or ${skipCheck}`,
   'needs-jsonc':
     'JSON has no comments or trailing commas; remove them, or allow them with -syntax=GLOB=jsonc',

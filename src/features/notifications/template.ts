@@ -1,6 +1,7 @@
 /** Templates for JSON bodies, with Mustache variables and sections. A value can never break out of its string. Pure. */
+import { parseJson } from '../../formats/json.ts'
 import { nearest } from '../../formats/nearest.ts'
-import { parseJson, placeAt } from '../../formats/text.ts'
+import { placeAt } from '../../formats/text.ts'
 
 /** The variables of a template. The rows of a list also see the variables around it. */
 export interface View {

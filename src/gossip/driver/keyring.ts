@@ -6,13 +6,14 @@ import { createHmac, createSecretKey, type KeyObject } from 'node:crypto'
 import { mkdir, readFile, rm } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import type { Secret } from '../../base/secret.ts'
+import { parseJson } from '../../formats/json.ts'
 import { replaceFile, syncFolder } from '../../system/files/replace-file.ts'
 import { fileWrites } from '../../system/files/write-queue.ts'
 import { failure } from '../../base/failure.ts'
 import { Listeners } from '../../base/listeners.ts'
 import { fingerprintPrefix, isFingerprint, keyFault, managedKeysRefusal } from '../../domain/gossip-key.ts'
 import type { Logger } from '../../base/logger.ts'
-import { decodeText, parseJson } from '../../formats/text.ts'
+import { decodeText } from '../../formats/text.ts'
 
 const textOf = (key: KeyObject): string => key.export().toString('base64')
 

@@ -41,7 +41,8 @@ const readOnlyFromFiles = /^spring\.(?:profiles\.(?:active|include|default|group
 export async function expandForSpring(file: SpringFile, prefix: string): Promise<SpringKey[] | Fault> {
   const { value, format } = file
   const decoded = decode(value)
-  const isLatin1 = format === 'properties' && typeof decoded !== 'string' && decoded.code === 'not-utf8'
+  // Any bytes pass for Latin-1, also those of UTF-16, but text has no NUL.
+  const isLatin1 = format === 'properties' && typeof decoded !== 'string' && !value.includes(0)
   const text = isLatin1 ? withLf(Array.from(value, (byte) => String.fromCharCode(byte)).join('')) : decoded
   if (typeof text !== 'string') return text
   const fault =

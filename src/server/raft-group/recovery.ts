@@ -8,7 +8,8 @@ import { join } from 'node:path'
 import { parseAddress } from '../../base/address.ts'
 import { failure } from '../../base/failure.ts'
 import { silentLogger, type Logger } from '../../base/logger.ts'
-import { decodeText, parseJson } from '../../formats/text.ts'
+import { parseJson } from '../../formats/json.ts'
+import { decodeText } from '../../formats/text.ts'
 import {
   FileSnapshotStore,
   DiskLog,

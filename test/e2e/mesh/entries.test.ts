@@ -103,9 +103,9 @@ test('intention create and services register print their warnings', async () => 
 })
 
 test.each([
-  ['{\n  "Kind": nope\n}', 'line 2 column 12'],
-  ['{\n  "Kind": "mesh"\n  "Name": 1\n}', 'line 3 column 3'],
-  ['{\n  "Kind":', 'line 2 column 10'],
+  ['{\n  "Kind": nope\n}', 'At 2:12'],
+  ['{\n  "Kind": "mesh"\n  "Name": 1\n}', 'At 3:3'],
+  ['{\n  "Kind":', 'At 2:10'],
 ])('broken JSON is refused in one line, with its place: %j', async (text, place) => {
   const broken = join(folder, 'broken.json')
   writeFileSync(broken, text)

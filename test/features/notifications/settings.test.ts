@@ -26,7 +26,7 @@ test.each([
   [{ template: '"{{#Checks}}{{#Checks}}{{/Checks}}{{/Checks}}"' }, 'cannot be nested inside itself'],
   [
     { template: '[{{#Checks}}{"id": {{Count}}}{{/Checks}}]' },
-    'unexpected "{" in JSON, at the end of: [{"id": 2}{',
+    'comma expected in JSON, at the end of: [{"id": 2}{',
   ],
   [{ template: '[{{#Checks}}{{#IsRelapse}},{{/IsRelapse}}{{/Checks}}]' }, 'its result is not valid'],
   [{ template: '[]', format: 'feishu' }, 'Feishu expects an object'],

@@ -1,7 +1,7 @@
 import type { AuthMethod, AuthMethodSummary } from '../../../../sdk/src/gen/api.ts'
 import type { BodyOf } from '../../../../sdk/src/transport/request.ts'
+import { parseJson } from '../../../formats/json.ts'
 import { parseMerging } from '../../../formats/members.ts'
-import { describeJsonError } from '../../json-error.ts'
 import type { FlagTable, FlagValues } from '../../../config/flags.ts'
 import { formatDurationMs } from '../../../base/duration.ts'
 import { CliError } from '../../cli-error.ts'
@@ -142,11 +142,9 @@ async function configOf(
     )
   const text = await readText(config, cli)
   try {
-    return parseMerging(text) as AuthMethod['Config']
+    return parseJson(text, parseMerging) as AuthMethod['Config']
   } catch (error) {
-    throw new CliError(
-      `Error parsing JSON for auth method config: ${describeJsonError(text, error as Error)}`,
-    )
+    throw new CliError(`Error parsing JSON for auth method config: ${(error as Error).message}`)
   }
 }
 

@@ -4,10 +4,10 @@ import { join } from 'node:path'
 import type { ConfigEntry } from '../../../../sdk/src/gen/api.ts'
 import { parseExact } from '../../../formats/exact-json.ts'
 import { parseHcl } from '../../../formats/hcl.ts'
+import { parseJson } from '../../../formats/json.ts'
 import { withoutTrailingCommas } from '../../../formats/members.ts'
 import { decodeText } from '../../../formats/text.ts'
 import { memberOf } from '../../../features/mesh/entries/decode.ts'
-import { describeJsonError } from '../../json-error.ts'
 import { CliError } from '../../cli-error.ts'
 import type { CliEnvironment } from '../../environment.ts'
 
@@ -56,19 +56,11 @@ function loading<T>(load: () => T): T {
   }
 }
 
-function parseJson(text: string): unknown {
-  try {
-    return parseExact(text)
-  } catch (error) {
-    throw new SyntaxError(describeJsonError(text, error as Error), { cause: error })
-  }
-}
-
 /** HCL or JSON. */
 export function parseDocument(bytes: Buffer): unknown {
   const text = decodeText(bytes)
   return /^\s*[{[]/.test(text)
-    ? parseJson(withoutTrailingCommas(text))
+    ? parseJson(withoutTrailingCommas(text), parseExact)
     : parseHcl(text, { refusesRepeats: true })
 }
 

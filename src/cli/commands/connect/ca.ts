@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs'
 import type { CaConfiguration } from '../../../../sdk/src/gen/api.ts'
+import { parseJson } from '../../../formats/json.ts'
 import { decodeText } from '../../../formats/text.ts'
 import { isObject, type Block } from '../../../config/values.ts'
 import { clusterFlags } from '../../agent-api.ts'
 import { agentCommand } from '../../command.ts'
-import { describeJsonError } from '../../json-error.ts'
 import { CliError } from '../../cli-error.ts'
 import { printWarnings } from '../../warnings.ts'
 
@@ -48,17 +48,12 @@ export const setConfig = agentCommand({
 })
 
 function readConfiguration(file: string): Block {
-  let text: string | undefined
   let json: unknown
   try {
-    text = decodeText(readFileSync(file))
-    json = JSON.parse(text)
+    json = parseJson(decodeText(readFileSync(file)))
   } catch (error) {
-    if (!(error instanceof SyntaxError) || text === undefined)
-      throw new CliError(`Error reading config file: ${(error as Error).message}`)
-    // The rest of the message may quote a private key.
-    const place = /line \d+ column \d+/.exec(describeJsonError(text, error))?.[0]
-    throw new CliError(`Error parsing config file: ${file} is not valid JSON${place ? ` at ${place}` : ''}`)
+    const step = error instanceof SyntaxError ? `parsing config file: ${file}` : 'reading config file'
+    throw new CliError(`Error ${step}: ${(error as Error).message}`)
   }
   if (isObject(json)) return json
   throw new CliError(`Error parsing config file: ${file} must contain an object with Provider and Config`)
