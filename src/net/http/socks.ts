@@ -7,7 +7,7 @@ import { userAndPassword } from './endpoints.ts'
 
 export async function openSocks(url: URL, destination: Address, signal?: AbortSignal): Promise<Socket> {
   const { SocksClient } = await import('socks')
-  const [userId = '', password = ''] = userAndPassword(url)
+  const [userId, password] = userAndPassword(url)
   // The library would throw inside a listener of the socket, which stops the process.
   if ([destination.host, userId, password].some((text) => Buffer.byteLength(text) > 255))
     throw new Error('SOCKS5 allows 255 bytes for a host, a user and a password')
