@@ -86,6 +86,7 @@ async function request(method: string, target: string, { as = 'all', body }: Ask
   const reply = await api(
     classify({
       method,
+      namespace: 'default',
       path,
       query,
       headers: { 'x-consul-token': as },

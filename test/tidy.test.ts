@@ -375,6 +375,11 @@ const retiredIdioms: readonly { idiom: RegExp; use: string; except: readonly str
   },
   { idiom: /[`}] and \$\{[^}]+\} more`/, use: 'listSome or andMore', except: ['src/base/list-some.ts'] },
   { idiom: /utf-16[bl]e|looksLikeUtf16|0xfe\b.*0xff\b/, use: 'decodeText', except: [] },
+  {
+    idiom: /\b(?:request|registry)\.namespace(?: [!=]== undefined| \?\? | && | \? )/,
+    use: 'a comparison with defaultNamespace',
+    except: [],
+  },
 ]
 
 test.each(retiredIdioms)('instead of $idiom, use $use', ({ idiom, except }) => {

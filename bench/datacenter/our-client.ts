@@ -3,6 +3,7 @@ import { silentLogger, type LogFeed, type Logger } from '../../src/base/logger.t
 import { startAgent } from '../../src/boot/start.ts'
 import type { AgentConfig } from '../../src/config/config.ts'
 import { loadConfig } from '../../src/config/load.ts'
+import { defaultNamespace } from '../../src/domain/namespace.ts'
 import { schema } from '../../src/features/features.ts'
 import type { Identity } from '../identity.ts'
 import { flagsOf, startApplication } from './host.ts'
@@ -66,7 +67,8 @@ export function ourClients(setup: ClientSetup): Simulator {
       const stopped = Promise.resolve(lives.get(order.number)).then((stop) => stop?.())
       return void lives.set(order.number, stopped)
     }
-    if (order.kind === 'query') noteSyncRequest(states.get(order.number), atob(order.payload))
+    if (order.kind === 'query')
+      noteSyncRequest(states.get(order.number), atob(order.payload) || defaultNamespace)
     gossip.take(order)
   }
 }

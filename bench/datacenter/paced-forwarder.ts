@@ -45,7 +45,7 @@ function paced(next: ClassifiedHandler, ...[{ servers, clock }, { holdMs }]: Arg
 }
 
 function reportingReturn(next: ClassifiedHandler, host: HostState): ClassifiedHandler {
-  const returningIn = new Set<string | undefined>()
+  const returningIn = new Set<string>()
   return async (request) => {
     const { path, namespace } = request
     const reply = await next(request)
@@ -53,7 +53,7 @@ function reportingReturn(next: ClassifiedHandler, host: HostState): ClassifiedHa
     const isInventory = path === inventoryPath && reply.status === 200
     const isOfInstances = isInventory && request.body.includes('service-')
     if (isOfInstances && returningIn.has(namespace)) {
-      host.confirmedIn = namespace ?? ''
+      host.confirmedIn = namespace
       report({ kind: 'confirmed', number: host.number, isConfirmed: true })
     }
     return reply

@@ -38,7 +38,7 @@ export function writeOrder({ clock, elsewhere }: OrderParts): Layer {
   const subjectOf = (request: ClassifiedRequest): string => {
     const { pattern, subject = pattern.split('/')[2] ?? '' } = request.route
     const name = subject.replace('*', () => unescape(request.path.slice(pattern.length)))
-    return `${elsewhere(request) ?? ''} ${request.namespace ?? ''} ${name}`
+    return `${elsewhere(request) ?? ''} ${request.namespace} ${name}`
   }
 
   const abandonedBefore = (request: ClassifiedRequest): Promise<unknown>[] => {

@@ -12,7 +12,7 @@ const secretName = /(token|secret|secret[-_]?id|password|authorization)$|^key$/i
 
 /** `status` is that of the response, if there is one. */
 export function loggableUrl(
-  request: Pick<ApiRequest, 'method' | 'namespace' | 'path' | 'query' | 'headers'>,
+  request: Pick<ApiRequest, 'method' | 'namedNamespace' | 'path' | 'query' | 'headers'>,
   status?: number,
 ): string {
   const { method, path, query } = request
@@ -23,7 +23,7 @@ export function loggableUrl(
   const safePath = isFound
     ? path
     : withoutSecrets(start === undefined ? path : `${start}${hidden}`, tokenOf(request), mayHaveSecretIds)
-  const shownPath = withNamespacePrefix(request.namespace, safePath)
+  const shownPath = withNamespacePrefix(request.namedNamespace, safePath)
   if (query === '') return shownPath
   // An identity provider sends the browser here with an authorization code.
   if (/\/oidc\/callback\/?$/.test(path)) return `${shownPath}?${hidden}`

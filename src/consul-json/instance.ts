@@ -1,4 +1,5 @@
 /** An instance of a service with its node, as JSON. */
+import { defaultNamespace } from '../domain/namespace.ts'
 import { withNamespace } from './namespace.ts'
 import { maskedOutput } from '../domain/protected-status.ts'
 import type { ShownWeights } from '../domain/traffic.ts'
@@ -13,7 +14,7 @@ export function instanceJson(
   { node, service, checks, protectedAs, peer }: ServiceInstance,
   datacenter: string,
   status?: CheckStatus,
-  namespace?: string,
+  namespace = defaultNamespace,
 ): object {
   const json = {
     Node: withPeer(nodeJson(node, datacenter), peer),

@@ -1,14 +1,15 @@
 /** A KV record as JSON. Written by hand, because this keeps flags exact up to 2^64 - 1 and is several times faster. */
 import { formatDurationMs } from '../base/duration.ts'
+import { defaultNamespace } from '../domain/namespace.ts'
 import { authorJson } from '../state/author.ts'
 import type { KeyVersion } from '../state/reader.ts'
 import type { KvRecord } from '../state/records.ts'
 
 export function kvText(
   { key, value, flags, lockIndex, session, expireMs, createIndex, modifyIndex }: KvRecord,
-  namespace?: string,
+  namespace = defaultNamespace,
 ): string {
-  const shownNamespace = namespace === undefined ? '' : `"Namespace":"${namespace}",`
+  const shownNamespace = namespace === defaultNamespace ? '' : `"Namespace":"${namespace}",`
   const shownValue = value ? `"${value.toString('base64')}"` : 'null'
   const shownSession = session === undefined ? '' : `"Session":${JSON.stringify(session)},`
   const shownExpiry = expireMs === undefined ? '' : `"Expire":"${formatDurationMs(expireMs)}",`

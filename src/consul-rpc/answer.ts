@@ -2,6 +2,7 @@
 import type { Cancellation } from '../base/cancellation.ts'
 import { failure } from '../base/failure.ts'
 import { InvariantViolation } from '../base/invariant.ts'
+import { defaultNamespace } from '../domain/namespace.ts'
 import { Malformed } from '../formats/msgpack/malformed.ts'
 import type { Logger } from '../base/logger.ts'
 import { textOf, type Scope } from '../formats/msgpack/value.ts'
@@ -64,6 +65,7 @@ async function request(
   const caller = token === '' ? {} : { 'x-consul-token': token }
   return handler({
     ...target,
+    namespace: defaultNamespace,
     query: peerName === undefined ? query : `${query}&${queryOf({ peer: peerName })}`,
     body,
     headers: { ...caller, ...headers },

@@ -3,6 +3,7 @@ import type { Socket } from 'node:net'
 import { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { Cancellation } from '../base/cancellation.ts'
+import { defaultNamespace } from '../domain/namespace.ts'
 import { Malformed } from '../formats/msgpack/malformed.ts'
 import { RepeatableBody, keptBytesMax } from '../ports/repeatable-body.ts'
 import { encodeValues, fieldsOf, numberOf, textOf, type Fields } from '../formats/msgpack/value.ts'
@@ -31,6 +32,7 @@ export async function serveSnapshot(socket: Socket, handler: ApiHandler): Promis
   const token = textOf(args['Token'])
   const reply = await handler({
     method: isRestore ? 'PUT' : 'GET',
+    namespace: defaultNamespace,
     path: '/v1/snapshot',
     query: queryOf({
       dc: textOf(args['Datacenter']),

@@ -11,10 +11,11 @@ import {
 import { loadSync } from '@grpc/proto-loader'
 import { Cancellation } from '../base/cancellation.ts'
 import { parseDurationMs } from '../base/duration.ts'
+import { defaultNamespace } from '../domain/namespace.ts'
 import type { Choice__Output as Choice } from '../gen/hashicorp/consul/internal/operator/Choice.ts'
 import type { Outcome } from '../gen/hashicorp/consul/internal/operator/Outcome.ts'
 import type { ProtoGrpcType } from '../gen/operator.ts'
-import type { ApiHandler } from '../ports/request.ts'
+import { apiRequest, type ApiHandler } from '../ports/request.ts'
 import { queryOf } from './methods/method.ts'
 
 const contract = fileURLToPath(new URL('../../proto/consul/operator.proto', import.meta.url))
@@ -98,8 +99,7 @@ async function answerIfEmpty(
   { subject, paths }: Proof,
 ): Promise<void> {
   for (const path of paths) {
-    const question = { method: 'GET', path, query: 'stale', headers: {}, body: Buffer.alloc(0) }
-    const answer = await handler({ ...question, cancellation: new Cancellation() }).catch(() => undefined)
+    const answer = await handler(apiRequest('GET', `${path}?stale`)).catch(() => undefined)
     if (!answer || answer.status > 403)
       return reply({
         code: status.UNAVAILABLE,
@@ -120,6 +120,7 @@ async function transferLeader(call: ServerUnaryCall<Choice, Outcome>, handler: A
   const [token] = call.metadata.get('x-consul-token')
   const reply = await handler({
     method: 'POST',
+    namespace: defaultNamespace,
     path: '/v1/operator/raft/transfer-leader',
     query: queryOf({ id: call.request.ID }),
     headers: token ? { 'x-consul-token': String(token) } : {},

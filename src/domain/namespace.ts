@@ -18,17 +18,26 @@ export function namespaceFault(name: string): string | undefined {
   return `Invalid namespace ${JSON.stringify(name.slice(0, 80))}: ${remedy}`
 }
 
-export function withNamespacePrefix(namespace: string | undefined, path: string): string {
-  return namespace === undefined ? path : `/ns/${namespace}${path}`
+/** For URLs, JSON and log lines, which leave `default` out. */
+export const unlessDefault = (namespace: string): string | undefined =>
+  namespace === defaultNamespace ? undefined : namespace
+
+/** The path under which a request travels between agents. */
+export const pathInNamespace = (namespace: string, path: string): string =>
+  withNamespacePrefix(unlessDefault(namespace), path)
+
+/** The path as a caller has written it. `named` is undefined if it has no prefix. */
+export function withNamespacePrefix(named: string | undefined, path: string): string {
+  return named === undefined ? path : `/ns/${named}${path}`
 }
 
 /** Splits `/ns/NAME/v1/…`, without checking the name. Other paths have no namespace. */
 export function splitNamespacePrefix(target: string): {
-  readonly namespace: string | undefined
+  readonly named: string | undefined
   readonly path: string
 } {
   const found = target.startsWith('/ns/') ? /^\/ns\/([^/]+)(?=\/v1\/)/.exec(target) : null
-  return { namespace: found?.[1], path: found ? target.slice(found[0].length) : target }
+  return { named: found?.[1], path: found ? target.slice(found[0].length) : target }
 }
 
 /** Four namespaces each get as much history and cache as `default`. Any more divide that total. */

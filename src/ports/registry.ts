@@ -20,8 +20,7 @@ export interface Registry extends RegistryReader, RegistryWriter, OtherServers, 
 /** All that a read needs. */
 export interface RegistryReader {
   readonly datacenter: string
-  /** Undefined in `default`. */
-  readonly namespace?: string
+  readonly namespace: string
   readonly state: StateReader
   /** False while `state` lacks what this server should know. What is missing then is unknown, not absent. */
   isCaughtUp(): boolean

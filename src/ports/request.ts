@@ -6,7 +6,7 @@ import {
   type Arguments,
   type Route,
 } from '../../sdk/src/transport/request.ts'
-import type { PortRule } from '../domain/namespace.ts'
+import { defaultNamespace, type PortRule } from '../domain/namespace.ts'
 import type { PeerCertificate } from 'node:tls'
 import { Cancellation } from '../base/cancellation.ts'
 import { codeHeader, codeOf } from '../base/error-code.ts'
@@ -28,11 +28,10 @@ export interface ApiRequest {
   readonly method: string
   /** Percent-encoded, starts with `/`, and contains no query. */
   readonly path: string
-  /**
-   * Undefined in `default`. It travels as the prefix `/ns/NAME`, which `path` never has. Until the first agent
-   * has selected the namespace, this is whatever the caller's prefix names.
-   */
-  readonly namespace?: string | undefined
+  /** `default` until the first agent has selected it. Others travel as the prefix `/ns/NAME`, which `path` never has. */
+  readonly namespace: string
+  /** What the caller's prefix names, unchecked. The selection removes it. */
+  readonly namedNamespace?: string | undefined
   /** Raw, without `?`. Empty if there is none. */
   readonly query: string
   /** Lower-case names. Contains only headers that handlers read (`x-consul-token`, `accept-encoding`, …). */
@@ -153,15 +152,22 @@ export function apiCall(route: Route, parts: AnyParts = {}): ApiRequest {
 export function apiRequest(method: string, target: string, body?: unknown): ApiRequest {
   const [path = '', query = ''] = target.split('?')
   const bytes = body === undefined ? noBody : Buffer.from(JSON.stringify(body))
-  return { method, path, query, headers: {}, body: bytes, cancellation: new Cancellation() }
+  return {
+    method,
+    namespace: defaultNamespace,
+    path,
+    query,
+    headers: {},
+    body: bytes,
+    cancellation: new Cancellation(),
+  }
 }
 
 /** Wraps a handler so that all its requests are for this namespace. */
 export function boundTo<Request extends ApiRequest, Result>(
-  namespace: string | undefined,
+  namespace: string,
   next: (request: Request) => Result,
 ): (request: Request) => Result {
-  if (namespace === undefined) return next
   return (request) => next(request.namespace === namespace ? request : { ...request, namespace })
 }
 

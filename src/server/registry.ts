@@ -1,5 +1,6 @@
 /** The replicated registry, as a server provides it to its HTTP handlers. */
 import { hash, randomUUID } from 'node:crypto'
+import { defaultNamespace } from '../domain/namespace.ts'
 import { adoptionOfAll } from '../state/namespaces/adoption.ts'
 import type { Stores } from '../state/namespaces/stores.ts'
 import type { Clock } from '../base/clock.ts'
@@ -81,6 +82,7 @@ export interface RegistrySettings {
 
 export class ServerRegistry implements Registry {
   readonly datacenter: string
+  readonly namespace: string = defaultNamespace
   readonly state: StateStore
   readonly operator: GroupOperator
   readonly quota: StateQuota

@@ -17,7 +17,7 @@ function agent(reply = done) {
   const handler = writeOrder({ clock, elsewhere: ({ scope }) => scope.datacenter })(
     (request) => new Promise((resolve) => sent.push({ request, finish: () => resolve(reply) })),
   )
-  const write = (line: string, namespace?: string) => {
+  const write = (line: string, namespace = 'default') => {
     const [method = '', target = ''] = line.split(' ')
     const body = target === '/v1/txn' ? [{ KV: { Verb: 'set', Key: 'z' } }] : undefined
     const request = { ...classify(apiRequest(method, target, body)), namespace, hangUp: new Cancellation() }

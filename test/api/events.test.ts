@@ -46,7 +46,14 @@ test.each([
 })
 
 test('any server fires events, also while none leads', () => {
-  const request = { method: 'PUT', path: '/v1/event/fire/x', query: '', headers: {}, body: Buffer.alloc(0) }
+  const request = {
+    method: 'PUT',
+    namespace: 'default',
+    path: '/v1/event/fire/x',
+    query: '',
+    headers: {},
+    body: Buffer.alloc(0),
+  }
   expect(isForLeader({ ...request, cancellation: new Cancellation() })).toBe(false)
 })
 
@@ -77,6 +84,7 @@ class Listening {
   async list(query = '', cancellation = new Cancellation()): Promise<{ index: string; names: string[] }> {
     const request = classify({
       method: 'GET',
+      namespace: 'default',
       path: '/v1/event/list',
       query,
       headers: {},

@@ -76,6 +76,7 @@ test('every mutated request has a response, and none causes an internal error', 
       const [path = '', query = ''] = damaged(asked.target.slice(4), inTarget).split('?')
       const reply = await api({
         method: asked.method,
+        namespace: 'default',
         path: `/v1/${path.replace(/^\//, '')}`,
         query: query.replace(/index|wait/g, ''),
         headers: {},

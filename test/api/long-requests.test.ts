@@ -34,6 +34,7 @@ test.each(['session/create', 'catalog/register', 'txn'])(
     const lists = path === 'txn' ? Buffer.from(`[${body}]`) : body
     const request = {
       method: 'PUT',
+      namespace: 'default',
       path: `/v1/${path}`,
       query: '',
       headers: {},

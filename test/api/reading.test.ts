@@ -62,6 +62,7 @@ test('only requests that change the registry go to the leader', () => {
   const goes = (method: string, path: string): boolean =>
     isForLeader({
       method,
+      namespace: 'default',
       path,
       query: '',
       headers: {},

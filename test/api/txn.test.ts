@@ -65,7 +65,15 @@ describe('one that only reads', () => {
   ])('is answered by any server: %j: %s', (body, needsLeader) => {
     const bytes = Buffer.from(typeof body === 'string' ? body : JSON.stringify(body))
     const cancellation = new Cancellation()
-    const request = { method: 'PUT', path: '/v1/txn', query: '', headers: {}, body: bytes, cancellation }
+    const request = {
+      method: 'PUT',
+      namespace: 'default',
+      path: '/v1/txn',
+      query: '',
+      headers: {},
+      body: bytes,
+      cancellation,
+    }
     expect(isForLeader(request)).toBe(needsLeader)
   })
 })

@@ -81,6 +81,7 @@ test('4 000 blocking queries for one service receive the same bytes, which are e
   const { headers } = await ask(api, 'GET /v1/health/service/web')
   const request = {
     method: 'GET',
+    namespace: 'default',
     path: '/v1/health/service/web',
     query: `index=${headers['X-Consul-Index']}`,
     headers: {},

@@ -32,7 +32,7 @@ const probes = new Set(['/v1/status/leader', '/v1/agent/version', '/v1/agent/che
 async function portOf(first: Kind, later = first) {
   const refusals = new Refusals({ clock: new ManualClock(), log: silentLogger, metrics: silentMetrics })
   const served: string[] = []
-  const answer: ClassifiedHandler = async ({ namespace = 'default', path }) => {
+  const answer: ClassifiedHandler = async ({ namespace, path }) => {
     served.push(`${namespace} ${path}`)
     if (/connect|session/.test(path)) return textReply(500, 'No cluster leader')
     if (path === '/v1/namespaces')

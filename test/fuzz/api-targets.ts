@@ -70,6 +70,7 @@ async function answer(api: ApiHandler, input: Buffer): Promise<void> {
   const cancellation = new Cancellation()
   const reply = api({
     method,
+    namespace: 'default',
     path,
     query,
     headers: { [name.toLowerCase()]: value.join(' ') },

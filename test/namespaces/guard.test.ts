@@ -8,7 +8,7 @@ import type { ClassifiedRequest } from '../../src/ports/route.ts'
 import { requestOf } from './request.ts'
 
 const naming: PortRule = { kind: 'naming', namespace: 'default', isTrial: false }
-const next = async ({ namespace }: ApiRequest) => jsonReply(namespace ?? 'default')
+const next = async ({ namespace }: ApiRequest) => jsonReply(namespace)
 
 async function send(rule: PortRule, request: ClassifiedRequest) {
   const seen = { isReported: false, isCacheable: true }

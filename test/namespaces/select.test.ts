@@ -7,7 +7,7 @@ import { classify } from '../support/routes.ts'
 
 async function select(agentDefault: string, line: string, body = '', header?: string) {
   const [method = '', target = ''] = line.split(' ')
-  const { namespace, path } = splitNamespacePrefix(target)
+  const { named, path } = splitNamespacePrefix(target)
   let passed: ApiRequest | undefined
   const next = async (request: ApiRequest) => ((passed = request), jsonReply(true))
   const handler = selectNamespace(
@@ -21,12 +21,12 @@ async function select(agentDefault: string, line: string, body = '', header?: st
   )
   const headers = header === undefined ? {} : { 'x-consul-namespace': header }
   const reply = await handler(
-    classify({ ...apiRequest(method, path), namespace, headers, body: Buffer.from(body) }),
+    classify({ ...apiRequest(method, path), namedNamespace: named, headers, body: Buffer.from(body) }),
   )
   return {
     reply,
     passed,
-    outcome: passed ? (passed.namespace ?? 'default') : reply.headers['X-Proconsul-Error'],
+    outcome: passed ? passed.namespace : reply.headers['X-Proconsul-Error'],
   }
 }
 

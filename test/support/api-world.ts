@@ -70,7 +70,9 @@ export async function ask(handler: ClassifiedHandler, line: string, asked: Asked
     ? body
     : Buffer.from(typeof body === 'string' ? body : JSON.stringify(body))
   const headers = { ...others, ...(accept !== undefined && { accept }) }
-  const reply = await handler(classify({ method, path, query, headers, body: bytes, cancellation }))
+  const reply = await handler(
+    classify({ method, namespace: 'default', path, query, headers, body: bytes, cancellation }),
+  )
   const text = reply.body.toString()
   return {
     ...reply,

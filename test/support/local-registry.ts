@@ -40,6 +40,7 @@ function newNamespace(stores: Stores, name: string) {
 
 /** A registry of one server without a log: commands are applied as they come. */
 export class LocalRegistry implements Registry {
+  readonly namespace: string = 'default'
   readonly datacenter = 'dc1'
   /** Servers of other datacenters, the nearest first. */
   readonly others = new Map<string, ApiHandler>()

@@ -1,4 +1,4 @@
-import { withNamespacePrefix } from '../../domain/namespace.ts'
+import { pathInNamespace } from '../../domain/namespace.ts'
 import { Body } from '../../net/body.ts'
 import { failure } from '../../base/failure.ts'
 import { TransientMap } from '../../base/transient-map.ts'
@@ -145,7 +145,7 @@ export class LinkConnection {
 
   request(request: ApiRequest): Promise<ApiReply> {
     const { method, query, body, stream, cancellation, stamp = null } = request
-    const path = withNamespacePrefix(request.namespace, request.path)
+    const path = pathInNamespace(request.namespace, request.path)
     const headers = withRelayMark(request)
     const refusal = this.#refusal(request)
     if (refusal) return Promise.resolve(replyOf(refusal))

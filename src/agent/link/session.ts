@@ -1,5 +1,5 @@
 import type { ServerDuplexStream } from '@grpc/grpc-js'
-import { splitNamespacePrefix } from '../../domain/namespace.ts'
+import { defaultNamespace, splitNamespacePrefix } from '../../domain/namespace.ts'
 import { stampKeyBytes } from '../../domain/stamp-key.ts'
 import { Body } from '../../net/body.ts'
 import { Cancellation } from '../../base/cancellation.ts'
@@ -174,7 +174,7 @@ export class LinkSession {
     incoming.isComplete = true
     const { head, body, cancellation } = incoming
     const { method = 'GET', query = '', streamed } = head
-    const { namespace, path } = splitNamespacePrefix(head.path ?? '/')
+    const { named: namespace = defaultNamespace, path } = splitNamespacePrefix(head.path ?? '/')
     const stamp = head.stamp && stampFrom(head.stamp)
     const { headers, caller } = readRelayMark(head.headers ?? {})
     const request = {

@@ -6,7 +6,7 @@
  * that has not run an empty log entry, whose receipt stops the late copy.
  */
 import { hash, randomUUID } from 'node:crypto'
-import { withNamespacePrefix } from '../../domain/namespace.ts'
+import { pathInNamespace } from '../../domain/namespace.ts'
 import { stampKeyBytes } from '../../domain/stamp-key.ts'
 import type { ApiRequest } from '../../ports/request.ts'
 import { withdrawnMax, type Commit, type Stamp } from '../../ports/stamp.ts'
@@ -15,7 +15,7 @@ import { withdrawnMax, type Commit, type Stamp } from '../../ports/stamp.ts'
 export const receiptKeyOf = ({ method, namespace, path, headers }: ApiRequest, { id }: Stamp): string =>
   hash(
     'sha256',
-    `${id} ${method} ${withNamespacePrefix(namespace, path)} ${headers['x-consul-token']}`,
+    `${id} ${method} ${pathInNamespace(namespace, path)} ${headers['x-consul-token']}`,
     'binary',
   ).slice(0, stampKeyBytes)
 

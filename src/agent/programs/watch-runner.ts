@@ -6,7 +6,7 @@ import { createFollow, type Follow, type FollowParts } from '../../follow/follow
 import { followWatch } from '../../watch/follow.ts'
 import type { WatchUpdate } from '../../watch/plan.ts'
 import { isOnlyInDefault, type Watch } from '../../config/watches.ts'
-import { boundTo, type ApiHandler } from '../../ports/request.ts'
+import type { ApiHandler } from '../../ports/request.ts'
 import { runHandler } from './watch-handlers.ts'
 
 interface RunnerParts extends Omit<FollowParts, 'handler'> {
@@ -44,11 +44,11 @@ export class WatchRunner {
     }
   }
 
-  #followIn(namespace: string | undefined): Follow {
+  #followIn(namedNamespace: string | undefined): Follow {
     const follow =
-      this.#follows.get(namespace) ??
-      createFollow({ ...this.#parts, handler: boundTo(namespace, this.#parts.api) })
-    this.#follows.set(namespace, follow)
+      this.#follows.get(namedNamespace) ??
+      createFollow({ ...this.#parts, handler: (request) => this.#parts.api({ ...request, namedNamespace }) })
+    this.#follows.set(namedNamespace, follow)
     return follow
   }
 

@@ -1,5 +1,10 @@
 /** Converts HTTP requests to API requests, and replies to responses, for all versions of HTTP. */
-import { namespaceHeader, splitNamespacePrefix, withNamespacePrefix } from '../../domain/namespace.ts'
+import {
+  defaultNamespace,
+  namespaceHeader,
+  splitNamespacePrefix,
+  withNamespacePrefix,
+} from '../../domain/namespace.ts'
 import { peerAddress, isStreamedText, type ApiReply, type ApiRequest } from '../../ports/request.ts'
 import {
   socketHeader,
@@ -43,7 +48,7 @@ interface ResponderSettings extends BodyLimits {
 interface RequestContext {
   readonly exchange: Exchange
   /** From the prefix `/ns/NAME`. The path is without it, so that all guards match as usual. */
-  readonly namespace: string | undefined
+  readonly named: string | undefined
   readonly path: string
   /** Undefined for the web UI. */
   readonly route: RouteFacts | undefined
@@ -87,12 +92,10 @@ export class Responder {
   answer(exchange: Exchange): void {
     const { method, target } = exchange
     const mark = target.indexOf('?')
-    const { namespace, path } = splitNamespacePrefix(
-      mark < 0 ? target : ownPart(target.slice(0, mark), target),
-    )
+    const { named, path } = splitNamespacePrefix(mark < 0 ? target : ownPart(target.slice(0, mark), target))
     const query = mark < 0 ? '' : target.slice(mark + 1)
     const route = isApiPath(path) ? this.#parts.routes.routeOf({ method, path }) : undefined
-    const asked: RequestContext = { exchange, namespace, path, route, query }
+    const asked: RequestContext = { exchange, named, path, route, query }
     const batch = (this.#batch ??= this.#newBatch())
     if (this.#parts.audit) asked.record = this.#parts.audit(auditedOf(asked))
     const noRoom = hold(asked)
@@ -144,7 +147,7 @@ export class Responder {
   /** Rejections that do not depend on the endpoint. */
   #refusal({
     exchange: { method, caller },
-    namespace,
+    named,
     path,
     route,
     query,
@@ -154,12 +157,12 @@ export class Responder {
       // The UI parses its own URLs, which contain names verbatim. It may be served at `/`, but `//v1/kv/a` is not one of its views.
       const inner = splitNamespacePrefix(clean).path
       const isPage =
-        namespace === undefined && !isApiPath(inner) && isOfPage(this.#parts.ui, path, this.#rules.uiPath)
+        named === undefined && !isApiPath(inner) && isOfPage(this.#parts.ui, path, this.#rules.uiPath)
       if (!isPage && this.#rules.refuseUnprintable && isUnprintable(path, method))
         return { ...emptyReply, status: 400 }
       if (!isPage && clean !== path) {
         refuseLostName(this.#parts.routes, { method, path: path.replace(/^\/+ns\/+[^/]+/, '') }, inner)
-        return movedReply(withNamespacePrefix(namespace, clean), query)
+        return movedReply(withNamespacePrefix(named, clean), query)
       }
       if (!this.#guard) return undefined
       // A disconnected client has no address any more, but its request may still take effect.
@@ -253,7 +256,7 @@ function withinMemory(asked: RequestContext, reply: ApiReply): ApiReply {
 }
 
 function requestOf(
-  { exchange, namespace, path, query: sent }: RequestContext,
+  { exchange, named, path, query: sent }: RequestContext,
   route: RouteFacts,
   body: Buffer,
 ): ClassifiedRequest {
@@ -262,7 +265,8 @@ function requestOf(
   const headers = headersRead(exchange, route, token)
   return {
     method,
-    namespace,
+    namespace: defaultNamespace,
+    namedNamespace: named,
     path,
     route,
     scope: scopeOf({ query, headers }),

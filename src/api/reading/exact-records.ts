@@ -5,6 +5,7 @@
  */
 import { withNamespace } from '../../consul-json/namespace.ts'
 import { compareKeys } from '../../base/order.ts'
+import { defaultNamespace } from '../../domain/namespace.ts'
 import { exactText, parseExact } from '../../formats/exact-json.ts'
 import type { CheckRecord, NodeRecord, ServiceRecord } from '../../state/records.ts'
 import { checkJson } from '../../consul-json/check.ts'
@@ -128,7 +129,7 @@ const exact: RecordJson = {
 
 export function recordJson({ request }: Call): RecordJson {
   const { namespace, headers } = request
-  if (namespace === undefined) return headers[exactHeader] === undefined ? defaultJson : exact
+  if (namespace === defaultNamespace) return headers[exactHeader] === undefined ? defaultJson : exact
   return {
     ...defaultJson,
     service: (service) => withNamespace(nodeServiceJson(service), namespace),

@@ -72,7 +72,7 @@ export function healthOf(
   self: OwnerContext['self'],
   service: ServiceData,
   checks: readonly CheckData[],
-  namespace?: string,
+  namespace: string,
 ): Health {
   const aggregate = worst(checks.map(aggregateOf))
   return {

@@ -1,3 +1,4 @@
+import { defaultNamespace } from '../../domain/namespace.ts'
 import { agentIn, namespacesOfAgent } from '../../state/catalog/agent-nodes.ts'
 import { withNamespace } from '../../consul-json/namespace.ts'
 import { noteAllBelow, noteInstances, noteName } from '../../access/read-scopes.ts'
@@ -183,7 +184,8 @@ export function readNodeServices(
   query = nodeQuery(context.registry.state, call, call.query.has('registered')),
 ): Promise<ApiReply> {
   const { namespace, headers } = call.request
-  const isOfSync = namespace === undefined && omissionsHeader in headers && call.query.has('registered')
+  const isOfSync =
+    namespace === defaultNamespace && omissionsHeader in headers && call.query.has('registered')
   const answered = answerNodeServices(context, call, query)
   return isOfSync ? answered.then((reply) => withListedIn(context, call, reply)) : answered
 }

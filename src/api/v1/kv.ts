@@ -32,7 +32,7 @@ const rawHeaders = {
   'Content-Security-Policy': 'sandbox',
 }
 
-const encodeRecord = (record: KvRecord | undefined, namespace: string | undefined): Buffer | undefined =>
+const encodeRecord = (record: KvRecord | undefined, namespace: string): Buffer | undefined =>
   record && Buffer.from(`[${kvText(record, namespace)}]`)
 const encodeValue = (record: KvRecord | undefined): Buffer | undefined => record && (record.value ?? noValue)
 const encodeKeys = (keys: readonly string[]): EncodedList => encodeRows(keys, JSON.stringify)

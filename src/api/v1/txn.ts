@@ -185,7 +185,7 @@ function pagesOf(rows: Rows): Iterable<readonly OperationRow[]> {
   return { [Symbol.iterator]: read }
 }
 
-function rowText(row: OperationRow, datacenter: string, namespace: string | undefined): string {
+function rowText(row: OperationRow, datacenter: string, namespace: string): string {
   if ('key' in row) return `{"KV":${kvText(row.key, namespace)}}`
   if ('node' in row) return JSON.stringify({ Node: nodeJson(row.node, datacenter) })
   if ('service' in row)
@@ -193,5 +193,5 @@ function rowText(row: OperationRow, datacenter: string, namespace: string | unde
   const { check } = row
   // Only here, a missing list of tags shows that the check has no service.
   const tags = check.serviceId === '' && { ServiceTags: null }
-  return JSON.stringify({ Check: { ...checkJson(check), ...tags, Namespace: namespace } })
+  return JSON.stringify({ Check: withNamespace({ ...checkJson(check), ...tags }, namespace) })
 }

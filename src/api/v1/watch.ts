@@ -1,5 +1,6 @@
 /** Streams of changes to keys and services. Consul only offers blocking queries. */
 import { noteAllBelow, noteInstances } from '../../access/read-scopes.ts'
+import { defaultNamespace } from '../../domain/namespace.ts'
 import type { Authorizer, Permission } from '../../ports/access.ts'
 import type { ApiReply } from '../../ports/request.ts'
 import type { InstanceChange, KeyChange, ServiceChange } from '../../state/reader.ts'
@@ -48,8 +49,8 @@ export async function watchKeys(context: RegistryContext, call: Call): Promise<A
   })
 }
 
-function naming(namespace: string | undefined, event: StreamEvent): StreamEvent {
-  return namespace === undefined
+function naming(namespace: string, event: StreamEvent): StreamEvent {
+  return namespace === defaultNamespace
     ? event
     : { ...event, data: `${event.data.slice(0, -1)},"Namespace":"${namespace}"}` }
 }

@@ -3,6 +3,7 @@
  * of JSON: a `Head`, and then any number of `Change`s, each batch followed by a `Confirmation`.
  */
 import { Cancellation } from '../../base/cancellation.ts'
+import { defaultNamespace } from '../../domain/namespace.ts'
 import type { ApiRequest } from '../../ports/request.ts'
 import type { Edit } from './edits.ts'
 
@@ -141,6 +142,7 @@ export const encodeMessage = (message: Message): Buffer => Buffer.from(`${JSON.s
 export function streamRequest(body: StreamRequest, secret = ''): ApiRequest {
   return {
     method: 'GET',
+    namespace: defaultNamespace,
     path: streamPath,
     query: '',
     headers: secret === '' ? {} : { 'x-consul-token': secret },

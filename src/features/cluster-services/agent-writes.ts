@@ -9,6 +9,7 @@ import { register as registerCheck } from '../../api/v1/agent-checks.ts'
 import { setNodeMaintenance } from '../../api/v1/agent-services.ts'
 import { failure } from '../../base/failure.ts'
 import type { Logger } from '../../base/logger.ts'
+import { defaultNamespace } from '../../domain/namespace.ts'
 import { parseFlag } from '../../formats/parse-flag.ts'
 import { readServiceBody, serviceRegistration } from '../../consul-json/agent-service-body.ts'
 import type { AddressGuard } from '../../ports/local-services.ts'
@@ -148,7 +149,16 @@ async function askLeader(
   const { method, query, body, cancellation, hangUp } = request
   const path = ownerPrefix + request.path.slice(agentPrefix.length)
   const headers = { ...tokenHeaders(request), [hostHeader]: host, 'x-forwarded-for': callerOf(request) }
-  const reply = await ask({ method, path, query, headers, body, cancellation, hangUp })
+  const reply = await ask({
+    method,
+    namespace: defaultNamespace,
+    path,
+    query,
+    headers,
+    body,
+    cancellation,
+    hangUp,
+  })
   const { [ownerHeader]: owner, ...others } = reply.headers
   if (reply.status !== 404 || owner) return { ...reply, headers: others }
   const reason = 'the leader does not accept cluster services; set cluster_services.enabled on all servers'

@@ -1,6 +1,7 @@
 /** Requests a report on the readers of one subject from all agents in the datacenter. */
 import { releaseTag } from '../../agent/membership/tags.ts'
 import { failure } from '../../base/failure.ts'
+import { defaultNamespace } from '../../domain/namespace.ts'
 import type { GossipPool, PoolMember } from '../../gossip/index.ts'
 import { knowsNamespaces } from '../../namespaces/server/members.ts'
 import {
@@ -29,10 +30,10 @@ const roundsMax = 8
 export class Rounds {
   readonly #pool: Pool
   readonly #newId: () => string
-  readonly #namespace: string | undefined
+  readonly #namespace: string
   readonly #running = new Map<string, Promise<Round>>()
 
-  constructor(pool: Pool, newId: () => string, namespace?: string) {
+  constructor(pool: Pool, newId: () => string, namespace = defaultNamespace) {
     this.#namespace = namespace
     this.#pool = pool
     this.#newId = newId
@@ -53,15 +54,16 @@ export class Rounds {
   async #run(subject: Subject): Promise<Round> {
     const id = this.#newId()
     const [namespace, question] = [this.#namespace, encodeQuestion(id, subject)]
-    const members = this.#pool.members().filter(namespace ? knowsNamespaces : recordsReaders)
+    const isInDefault = namespace === defaultNamespace
+    const members = this.#pool.members().filter(isInDefault ? recordsReaders : knowsNamespaces)
     const namesOf = (wanted: PoolMember['status']): string[] =>
       members.filter(({ status }) => status === wanted).map(({ name }) => name)
     const awaited = new Set(namesOf('alive'))
     const allAnswered = Promise.withResolvers<void>()
     const partial: string[] = []
     const query = {
-      name: namespace ? namespacedQueryName : gossipQueryName,
-      payload: namespace ? inNamespace(namespace, question) : question,
+      name: isInDefault ? gossipQueryName : namespacedQueryName,
+      payload: isInDefault ? question : inNamespace(namespace, question),
       timeoutMs: timeoutMs(members.length),
     }
     const ended = this.#pool.query(query, {

@@ -8,7 +8,7 @@ import {
   seesService,
   type Visibility,
 } from '../../api/reading/visibility.ts'
-import { defaultNamespace } from '../../domain/namespace.ts'
+import { unlessDefault, defaultNamespace } from '../../domain/namespace.ts'
 import { forEachInSteps, runSteps, type Steps } from '../../base/steps.ts'
 import { enclosed, encodeRows } from '../../consul-json/encode.ts'
 import { authorizerIn, type Authorizer } from '../../ports/access.ts'
@@ -22,11 +22,15 @@ import { announcedTable, queueTable } from './tables.ts'
 const alertsMax = 1_000
 
 /** `context` is that of `default`, whose state has the records of all namespaces. */
-export function listAlerts(context: RegistryContext, call: Call, namespace?: string): Promise<ApiReply> {
+export function listAlerts(
+  context: RegistryContext,
+  call: Call,
+  namespace = defaultNamespace,
+): Promise<ApiReply> {
   const { state, datacenter } = context.registry
   const limit = call.query.has('count') ? 0 : alertsMax
   // A lease would watch the store of the namespace, which never has these records.
-  if (namespace !== undefined) call.request.lease?.end()
+  if (namespace !== defaultNamespace) call.request.lease?.end()
   return read(context, call, {
     query: alertRecords(state, namespace),
     form: String(limit),
@@ -51,7 +55,7 @@ export function* countAlerts(
 ): Steps<ReadonlyMap<string, number>> {
   const subjects = new Map<string, Set<string>>()
   for (const row of root.table(announcedTable).rows().all()) {
-    const namespace = listedIn(row) ?? defaultNamespace
+    const namespace = listedIn(row)
     if (!viewer || visiblePart(row, authorizerIn(viewer, namespace)))
       subjects.set(namespace, (subjects.get(namespace) ?? new Set<string>()).add(subjectKey(row)))
     yield
@@ -60,13 +64,13 @@ export function* countAlerts(
 }
 
 /** A missing namespace answers no request, so `default` lists the alert about it. */
-const listedIn = ({ checkId, namespace }: Announced): string | undefined =>
-  checkId === `${conditionPrefix}namespace-missing` ? undefined : namespace
+const listedIn = ({ checkId, namespace = defaultNamespace }: Announced): string =>
+  checkId === `${conditionPrefix}namespace-missing` ? defaultNamespace : namespace
 
-function alertRecords(state: StateReader, namespace: string | undefined): Query<AlertRecords> {
+function alertRecords(state: StateReader, namespace: string): Query<AlertRecords> {
   const [rows, messages] = [state.table(announcedTable).all(), state.table(queueTable).all()]
   return {
-    key: qualified(namespace, 'open-alerts'),
+    key: qualified(unlessDefault(namespace), 'open-alerts'),
     topics: [...rows.topics, ...messages.topics],
     run() {
       const [announced, queue] = [rows.run(), messages.run()]

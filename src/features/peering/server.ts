@@ -2,6 +2,7 @@
 import type { RegistryContext } from '../../api/reading/registry-context.ts'
 import { bindFeatureRoutes, type Handlers } from '../../api/routing/route.ts'
 import { stopAll } from '../../base/stop.ts'
+import { defaultNamespace } from '../../domain/namespace.ts'
 import type { LeaderTask } from '../../server/leader/task-loop.ts'
 import type { FeatureOnServer, ServerPorts } from '../feature.ts'
 import { refusingConsulAgents } from './api/consul-agents.ts'
@@ -39,6 +40,6 @@ export async function open(ports: ServerPorts, hub: Hub): Promise<FeatureOnServe
 }
 
 function claimTasks({ registry, replicator, tools }: ServerPorts): readonly LeaderTask[] {
-  if (registry.namespace !== undefined) return []
+  if (registry.namespace !== defaultNamespace) return []
   return [replicator ? claimInSecondary(registry) : claimInPrimary(registry, tools.log)]
 }

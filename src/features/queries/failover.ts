@@ -49,7 +49,15 @@ export async function searchElsewhere(
   }
 
   const ask = async (datacenter: string): Promise<void> => {
-    const question = { method: 'GET', path: searchPath, query, headers, body, cancellation }
+    const question = {
+      method: 'GET',
+      namespace: registry.namespace,
+      path: searchPath,
+      query,
+      headers,
+      body,
+      cancellation,
+    }
     const reply = await registry.inDatacenter(datacenter, question)
     if (cancellation.cancelled) return
     if (reply.status === 200) {

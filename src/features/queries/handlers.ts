@@ -1,4 +1,5 @@
 /** Prepared queries: saved searches, which DNS names can refer to. */
+import { unlessDefault } from '../../domain/namespace.ts'
 import type { Authorizer, Permission } from '../../ports/access.ts'
 import type { ApiReply } from '../../ports/request.ts'
 import { failure, type RegistryError } from '../../base/failure.ts'
@@ -283,7 +284,7 @@ function foundReply(
   const rest = {
     DNS: { TTL: query.ttl },
     Datacenter: peer === '' ? datacenter : '',
-    Namespace: request.namespace,
+    Namespace: unlessDefault(request.namespace),
     PeerName: peer,
     Failovers: failovers,
     ...meta,

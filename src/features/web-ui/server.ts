@@ -1,6 +1,7 @@
 /** The server part of the web UI. See `ServerFeature`. */
 import type { RegistryContext } from '../../api/reading/registry-context.ts'
 import { bindFeatureRoutes, type Handlers } from '../../api/routing/route.ts'
+import { defaultNamespace } from '../../domain/namespace.ts'
 import type { LeaderTask } from '../../server/leader/task-loop.ts'
 import type { FeatureOnServer, ServerPorts } from '../feature.ts'
 import * as handlers from './handlers.ts'
@@ -12,7 +13,9 @@ export const webUiHandlers: Handlers<RegistryContext> = (core) =>
 
 export const open = async (server: ServerPorts): Promise<FeatureOnServer> => ({
   handlers: webUiHandlers,
-  ...(server.registry.namespace === undefined && { whileLeader: (repeat) => repeat(recordElection(server)) }),
+  ...(server.registry.namespace === defaultNamespace && {
+    whileLeader: (repeat) => repeat(recordElection(server)),
+  }),
 })
 
 /** Writes after the election, and again after a restore, which replaces the list with the backup's. */

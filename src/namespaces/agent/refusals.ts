@@ -30,11 +30,11 @@ export class Refusals {
   }
 
   noteRequest(request: ClassifiedRequest, rule: PortRule): void {
-    const { method, namespace, path, headers, route, caller } = request
+    const { method, namedNamespace, path, headers, route, caller } = request
     // The web UI and our commands try a read to learn what the port serves.
     if (observerHeader in headers && !route.isWrite) return
     this.note(
-      `${method} ${loggableUrl({ method, namespace, path, headers, query: '' })}`,
+      `${method} ${loggableUrl({ method, namedNamespace, path, headers, query: '' })}`,
       caller?.remoteAddress,
       rule,
     )

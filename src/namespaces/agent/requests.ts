@@ -6,6 +6,7 @@ import { failure } from '../../base/failure.ts'
 import { LogThrottle } from '../../base/log-throttle.ts'
 import { withTimeout } from '../../base/timeout.ts'
 import type { AgentConfig } from '../../config/config.ts'
+import { defaultNamespace } from '../../domain/namespace.ts'
 import type { RegistryReader } from '../../ports/registry.ts'
 import { replyOf, type ApiReply } from '../../ports/request.ts'
 import type { ClassifiedHandler, ClassifiedRequest, Layer } from '../../ports/route.ts'
@@ -60,7 +61,7 @@ export class NamespaceRequests {
         mayExist: (name) => this.#mayExist(name),
         handle: (name, request) =>
           this.#isForHostCheck(name, request)
-            ? inDefault({ ...request, namespace: undefined })
+            ? inDefault({ ...request, namespace: defaultNamespace })
             : this.#handle(name, request),
       },
       inDefault,

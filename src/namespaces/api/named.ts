@@ -21,9 +21,9 @@ const filledField = /"namespace"\s*:\s*"[^"]/i
 
 /** Cheap, and false for nearly all requests in a cluster without namespaces. */
 export function mayNameNamespace(request: ClassifiedRequest): boolean {
-  const { namespace, query, headers } = request
+  const { namedNamespace, query, headers } = request
   return (
-    namespace !== undefined ||
+    namedNamespace !== undefined ||
     consulNamespaceHeader in headers ||
     parameter.test(query) ||
     mayNameInBody(request)
@@ -33,9 +33,9 @@ export function mayNameNamespace(request: ClassifiedRequest): boolean {
 const mayNameInBody = ({ route, body }: ClassifiedRequest): boolean =>
   route.namespaceIn !== undefined && filledField.test(body.toString('latin1'))
 
-export function namesOutsideBody({ namespace, query, headers }: ClassifiedRequest): NameInRequest[] {
+export function namesOutsideBody({ namedNamespace, query, headers }: ClassifiedRequest): NameInRequest[] {
   const names: NameInRequest[] = []
-  if (namespace) names.push({ name: namespace, place: 'the path' })
+  if (namedNamespace) names.push({ name: namedNamespace, place: 'the path' })
   if (parameter.test(query))
     for (const name of new URLSearchParams(query).getAll('ns')) if (name) names.push({ name, place: '?ns' })
   if (headers[consulNamespaceHeader])
@@ -44,7 +44,7 @@ export function namesOutsideBody({ namespace, query, headers }: ClassifiedReques
 }
 
 /** Leaves the body as it is. */
-export function withoutNames(request: ClassifiedRequest, namespace?: string): ClassifiedRequest {
+export function withoutNames(request: ClassifiedRequest, namespace = defaultNamespace): ClassifiedRequest {
   let { headers, query } = request
   if (consulNamespaceHeader in headers) {
     const { [consulNamespaceHeader]: _, ...others } = headers
@@ -55,14 +55,14 @@ export function withoutNames(request: ClassifiedRequest, namespace?: string): Cl
       .split('&')
       .filter((part) => !parameter.test(part))
       .join('&')
-  return { ...request, namespace, headers, query }
+  return { ...request, namespace, namedNamespace: undefined, headers, query }
 }
 
 /**
  * The one namespace that the request names, if any, and its body without that name. Throws
  * `namespace.conflict` if there are several: a record that was copied from beta must not return there unnoticed.
  */
-export function namedNamespace(
+export function namespaceNamedIn(
   request: ClassifiedRequest,
   portDefault: string,
 ): {

@@ -4,7 +4,7 @@
  * Only the request and its port count. If the token did, a program would change its
  * environment whenever no server could resolve that token. The first agent decides, and removes the names
  * from the request. Otherwise a server with another `default_namespace` would decide again, and a cache that
- * ignores headers would give prod's answer to dev. From here on, an undefined `namespace` is `default`.
+ * ignores headers would give prod's answer to dev.
  */
 import { RegistryError } from '../../base/failure.ts'
 import {
@@ -23,7 +23,7 @@ import { bodyAtFixedPort, errorForName, errorForSharedRoute } from './guard.ts'
 import {
   consulNamespaceHeader,
   namesOutsideBody,
-  namedNamespace,
+  namespaceNamedIn,
   mayNameNamespace,
   withoutNames,
 } from './named.ts'
@@ -94,7 +94,7 @@ async function handleSelected(
   request: ClassifiedRequest,
 ): Promise<Answer> {
   try {
-    const { name: chosen, isImplied, body } = namedNamespace(request, rule.namespace)
+    const { name: chosen, isImplied, body } = namespaceNamedIn(request, rule.namespace)
     const refusal = refuse(parts, rule, request, errorForName(rule, isImplied ? undefined : chosen))
     if (refusal) return { reply: refusal }
     const name = chosen ?? rule.namespace

@@ -31,7 +31,7 @@ async function interruptibly(
   const onEnd = (end: StreamEnd): void => {
     cancellation.cancel()
     if (end === 'complete' && lifetime.cancelled)
-      throw failure('namespace.unknown', { name: request.namespace ?? '' })
+      throw failure('namespace.unknown', { name: request.namespace })
   }
   const reply = await handler({ ...request, cancellation })
   if (reply.stream) return { ...reply, stream: observeEnd(reply.stream, onEnd) }

@@ -108,7 +108,7 @@ const refusalsAsAbsent =
 /** For paths with a prefix. In this datacenter it opens the view, whose cache then answers even without servers. */
 function askAnyNamespace<Content>({ views, uncached }: Parts<Content>): ApiHandler {
   return async (request) => {
-    const { namespace = '', path } = splitNamespacePrefix(request.path)
+    const { named: namespace = '', path } = splitNamespacePrefix(request.path)
     const reply = await uncached({ ...request, namespace, path })
     if (isUnknownNamespace(reply) || isRefused(reply)) return absent
     if (reply.status < 500 && !new URLSearchParams(request.query).has('dc')) {

@@ -104,7 +104,7 @@ export class ServerNamespaces<Api extends NamespaceApi> implements Namespaces {
   fromAgents(root: Api, next: ClassifiedHandler): ClassifiedHandler {
     const inDefault = root.fromAgents(next)
     return (request) =>
-      request.namespace === undefined
+      request.namespace === defaultNamespace
         ? inDefault(request)
         : (this.get(request.namespace)?.api?.fromAgents(next) ?? next)(request)
   }

@@ -13,7 +13,7 @@ import { NamespaceLimit } from './limit.ts'
 
 export class NamespaceRegistry extends ServerRegistry {
   declare readonly state: NamespaceStore
-  readonly namespace: string
+  override readonly namespace: string
   /** On the leader: a node without `serfHealth` was written. Gossip has no event for that, but must now follow it. */
   readonly newNodes = new Listeners<[node: string]>()
 

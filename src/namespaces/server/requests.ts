@@ -1,4 +1,5 @@
 /** The innermost layer of a server: hands each request to the API of its namespace. */
+import { defaultNamespace } from '../../domain/namespace.ts'
 import { untilDeleted } from '../api/until-deleted.ts'
 import { failure } from '../../base/failure.ts'
 import { replyOf, type ApiReply } from '../../ports/request.ts'
@@ -20,13 +21,14 @@ export function inItsNamespace(namespaces: Directory, inDefault: ClassifiedHandl
   return (request) => {
     const { namespace, route } = request
     if (route.namespaces === 'unless-existing') {
-      const named = namesOutsideBody(request).find(({ name }) => namespaces.get(name))
-      if (named) return Promise.resolve(replyOf(affectsAllError(request, named.name)))
+      const names = [namespace, ...namesOutsideBody(request).map(({ name }) => name)]
+      const existing = names.find((name) => namespaces.get(name))
+      if (existing) return Promise.resolve(replyOf(affectsAllError(request, existing)))
     }
-    if (namespace === undefined) return inDefault(request)
+    if (namespace === defaultNamespace) return inDefault(request)
     const answered =
       route.namespaces === 'shared'
-        ? inDefault({ ...request, namespace: undefined })
+        ? inDefault({ ...request, namespace: defaultNamespace })
         : answer(namespaces, namespace, request)
     return answered.then(
       (reply) => withNamespaceHeader(namespace, reply),

@@ -2,7 +2,6 @@
 import type { Clock } from '../../base/clock.ts'
 import type { Listeners } from '../../base/listeners.ts'
 import type { Logger } from '../../base/logger.ts'
-import { defaultNamespace } from '../../domain/namespace.ts'
 import { TimeSlice } from '../../base/steps.ts'
 import { stopAll, type Stop } from '../../base/stop.ts'
 import type { GossipPool, MemberEvent, PoolMember } from '../../gossip/index.ts'
@@ -284,7 +283,7 @@ export class CatalogReconciler implements Job {
   /** False if a mark was refused, as when its instance has just been removed. */
   async #mark(member: PoolMember, unconfirmed: readonly string[]): Promise<boolean> {
     const { registry, log } = this.#parts
-    const namespace = registry.namespace ?? defaultNamespace
+    const { namespace } = registry
     const { additions, removals } = markCommands(registry.state, member, { namespace, unconfirmed })
     for (const command of additions) {
       const { result } = await registry.write(command).catch(quotaAsRefusal)

@@ -7,6 +7,7 @@
  */
 import type { Clock } from '../../base/clock.ts'
 import { TimeSlice } from '../../base/steps.ts'
+import { defaultNamespace } from '../../domain/namespace.ts'
 
 /** Members whose writes are in flight together, so that thousands of returning hosts share their commits. */
 const inFlightMax = 128
@@ -20,7 +21,7 @@ export class WriteBudget {
   readonly #waiting: ((membersMax: number) => void)[] = []
   #free = inFlightMax
   #batchesInFlight = 0
-  #lastNamespace: string | undefined
+  #lastNamespace = defaultNamespace
   #isScheduled = false
 
   constructor(clock: Clock) {
@@ -31,7 +32,7 @@ export class WriteBudget {
    * Runs a batch when it is the turn of its namespace. Settles when all of its members are done, even if one
    * fails. A namespace that has the budget to itself never waits.
    */
-  run(namespace: string | undefined, start: StartBatch): Promise<void> {
+  run(namespace: string, start: StartBatch): Promise<void> {
     const isAlone = namespace === this.#lastNamespace && this.#waiting.length + this.#batchesInFlight === 0
     if (isAlone) return this.#runBatch(namespace, start, this.#free)
     return new Promise((resolve) => {
@@ -40,7 +41,7 @@ export class WriteBudget {
     })
   }
 
-  async #runBatch(namespace: string | undefined, start: StartBatch, membersMax: number): Promise<void> {
+  async #runBatch(namespace: string, start: StartBatch, membersMax: number): Promise<void> {
     this.#lastNamespace = namespace
     const batch = start(membersMax)
     this.#free -= batch.length

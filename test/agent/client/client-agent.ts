@@ -13,6 +13,7 @@ import { classified } from '../../support/routes.ts'
 
 export const request: ApiRequest = {
   method: 'GET',
+  namespace: 'default',
   path: '/v1/kv/a',
   query: '',
   headers: {},

@@ -37,7 +37,7 @@ export function newLink(limits = linkLimits, log = silentLogger): AgentLink {
 }
 
 export function requestFor(path: string, more: Partial<ApiRequest> = {}): ApiRequest {
-  const nothing = { query: '', headers: {}, body: Buffer.alloc(0) }
+  const nothing = { namespace: 'default', query: '', headers: {}, body: Buffer.alloc(0) }
   return { method: 'GET', path, ...nothing, cancellation: new Cancellation(), ...more }
 }
 

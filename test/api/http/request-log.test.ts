@@ -13,6 +13,7 @@ function request(path: string, query = ''): ClassifiedRequest {
   const caller = { remoteAddress: '::ffff:10.0.0.9', remotePort: 4711 }
   return classify({
     method: 'GET',
+    namespace: 'default',
     path,
     query,
     headers: {},

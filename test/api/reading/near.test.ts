@@ -57,6 +57,7 @@ test('the order follows the coordinates, but blocking queries do not return for 
 test('for callers from another datacenter nothing here is near', async () => {
   const request = {
     method: 'GET',
+    namespace: 'default',
     path: '/v1/catalog/nodes',
     query: 'near=c',
     headers: { [routedHeader]: '1' },

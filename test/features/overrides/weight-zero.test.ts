@@ -192,7 +192,7 @@ test('a peer that runs Proconsul imports the canary as healthy, with weight 0', 
   const [, canary] = await exported(await worldWith({}, rolledBack))
   const place = {
     peer: 'east',
-    namespace: undefined,
+    namespace: 'default',
     datacenter: 'dc1',
     domains: [],
     isCommonAgent: () => false,

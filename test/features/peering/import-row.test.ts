@@ -6,7 +6,7 @@ import { instance } from './far-side.ts'
 
 const place = {
   peer: 'prod',
-  namespace: undefined,
+  namespace: 'default',
   datacenter: 'dc1',
   domains: ['alt.example.com', 'consul'],
   isCommonAgent: (node: string) => node.startsWith('agent'),
@@ -64,16 +64,16 @@ test('absent weights are 1, but weights of 0 stay', () => {
 })
 
 test.each([
-  ['10.0.0.1', undefined, '10.0.0.1'],
-  ['db.Example.com', undefined, 'db.Example.com'],
-  ['notconsul', undefined, 'notconsul'],
-  ['smtp.service.consul', undefined, 'smtp.service.prod.peer.consul'],
-  ['V2.Smtp.Service.Consul.', undefined, 'v2.smtp.service.prod.peer.consul'],
-  ['h1.node.alt.example.com', undefined, 'h1.node.prod.peer.alt.example.com'],
+  ['10.0.0.1', 'default', '10.0.0.1'],
+  ['db.Example.com', 'default', 'db.Example.com'],
+  ['notconsul', 'default', 'notconsul'],
+  ['smtp.service.consul', 'default', 'smtp.service.prod.peer.consul'],
+  ['V2.Smtp.Service.Consul.', 'default', 'v2.smtp.service.prod.peer.consul'],
+  ['h1.node.alt.example.com', 'default', 'h1.node.prod.peer.alt.example.com'],
   ['Agent1.node.consul', 'dev', 'Agent1.node.consul'],
   ['agent.example.com.node.dc1.consul.', 'dev', 'agent.example.com.node.dc1.consul.'],
   ['agent1.node.dc1.dc.alt.example.com', 'dev', 'agent1.node.dc1.dc.alt.example.com'],
-  ['agent1.service.consul', undefined, 'agent1.service.prod.peer.consul'],
+  ['agent1.service.consul', 'default', 'agent1.service.prod.peer.consul'],
   ['smtp.service.consul', 'dev', 'smtp.service.dev.ns.prod.peer.consul'],
 ])('the address %s in the namespace %s becomes %s', (address, namespace, expected) => {
   expect(addressAtPeer(address, { ...place, namespace })).toBe(expected)

@@ -61,7 +61,7 @@ export async function agentWorld(
   const log = { ...silentLogger, warn: (_: string, fields?: object) => void warnings.push(fields) }
   const tools = { clock, log, metrics: silentMetrics, random: seededRandom(1) }
   const servers = { areUp: true, names: new Set(['dev', 'beta', 'prod']) }
-  const probe = new NamespaceProbe(async ({ namespace: name = '' }) => {
+  const probe = new NamespaceProbe(async ({ namespace: name }) => {
     if (!servers.areUp) return noLeader()
     return servers.names.has(name)
       ? withNamespaceHeader(name, emptyReply)

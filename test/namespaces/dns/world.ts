@@ -43,8 +43,9 @@ export async function namespacedDns(port: string | PortRule) {
       rule: typeof port === 'string' ? openPort(port) : port,
       views: { changes, get: (name: string) => open.get(name) } as never,
       partsOf: (content) => content as never,
-      uncached: async ({ namespace: name = '', ...request }) =>
-        open.get(name)?.content.handler(request) ?? replyOf(failure('namespace.unknown', { name })),
+      uncached: async (request) =>
+        open.get(request.namespace)?.content.handler(request) ??
+        replyOf(failure('namespace.unknown', { name: request.namespace })),
     },
     { ...tools, registry: worlds.default.registry, handler: worlds.default.api },
     usualConfig,

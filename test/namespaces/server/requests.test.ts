@@ -6,7 +6,7 @@ import { failure } from '../../../src/base/failure.ts'
 import { inItsNamespace } from '../../../src/namespaces/server/requests.ts'
 import type { ClassifiedHandler } from '../../../src/ports/route.ts'
 import { Log } from '../log.ts'
-import { requestOf } from '../request.ts'
+import { selectedRequestOf } from '../request.ts'
 
 function server() {
   const served = new Map<string, object>()
@@ -20,7 +20,7 @@ function server() {
     jsonReply('default'),
   )
   const outcome = async (line: string) => {
-    const reply = await handle(requestOf(line))
+    const reply = await handle(selectedRequestOf(line))
     return codeOf(reply) ?? JSON.parse(reply.body.toString())
   }
   return { add, root, outcome }

@@ -60,6 +60,7 @@ export class SyncWorld {
       raft: { status: () => expect.unreachable() },
       registry: {
         ...registry,
+        namespace: 'default',
         foreignChanges: new Listeners(),
         agentSync: this.tickets,
         startRounds: this.startRounds,

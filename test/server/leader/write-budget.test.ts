@@ -8,8 +8,8 @@ function leader() {
   const budget = new WriteBudget(clock)
   let [inFlight, commit] = [[] as string[], Promise.withResolvers<void>()]
   /** Writes for this many members, in batches as the reconciler does. */
-  const reconcile = async (namespace: string | undefined, members: number): Promise<void> => {
-    const write = (): Promise<void> => (inFlight.push(namespace ?? 'default'), commit.promise)
+  const reconcile = async (namespace: string, members: number): Promise<void> => {
+    const write = (): Promise<void> => (inFlight.push(namespace), commit.promise)
     for (let left = members; left > 0;) {
       await budget.run(namespace, (membersMax) => {
         const length = Math.min(left, membersMax)
@@ -31,7 +31,7 @@ function leader() {
 
 test('a cluster without namespaces starts its batch in the same turn', () => {
   const { reconcile, inFlight } = leader()
-  void reconcile(undefined, 1_000)
+  void reconcile('default', 1_000)
   expect(inFlight()).toBe(128)
 })
 

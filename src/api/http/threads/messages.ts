@@ -5,7 +5,7 @@ import type { Repeat } from '../../../ports/lease.ts'
 import type { ApiReply, ApiRequest, Caller } from '../../../ports/request.ts'
 import type { TlsSettings } from '../../../ports/tls.ts'
 
-type RequestHead = Pick<ApiRequest, 'method' | 'namespace' | 'path' | 'query' | 'headers'> & {
+type RequestHead = Pick<ApiRequest, 'method' | 'namedNamespace' | 'path' | 'query' | 'headers'> & {
   readonly caller: Caller
 }
 

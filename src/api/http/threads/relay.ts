@@ -30,12 +30,12 @@ export class Relay {
 
   /** With a `slot`, the request also asks for a lease. */
   ask(request: ApiRequest, slot?: number, onGrant?: OnGrant): Promise<ApiReply> {
-    const { method, namespace, path, query, headers, stream, cancellation, hangUp } = request
+    const { method, namedNamespace, path, query, headers, stream, cancellation, hangUp } = request
     const id = ++this.#lastId
     const [caller, hasStream] = [callerOf(request), stream !== undefined]
     if (stream) this.#streams.offer(id, stream)
     this.#main.send(
-      { type: 'request', id, method, namespace, path, query, headers, caller, hasStream, slot },
+      { type: 'request', id, method, namedNamespace, path, query, headers, caller, hasStream, slot },
       request.body,
     )
     const forget = cancellation.onCancel(() => this.#main.send({ type: 'cancel', id }))

@@ -1,5 +1,6 @@
 /** Runs in the main thread and handles the requests that one HTTP thread relays. */
 import { Cancellation } from '../../../base/cancellation.ts'
+import { defaultNamespace } from '../../../domain/namespace.ts'
 import { holdRequest, memoryOf } from '../../../system/held-requests.ts'
 import { keptBytesMax, RepeatableBody } from '../../../ports/repeatable-body.ts'
 import type { ApiReply } from '../../../ports/request.ts'
@@ -63,10 +64,11 @@ export class Requests {
   }
 
   #requestOf(message: RequestMessage, body: Buffer): ClassifiedRequest {
-    const { id, method, namespace, path, query, headers, caller, slot } = message
+    const { id, method, namedNamespace, path, query, headers, caller, slot } = message
     const request = {
       method,
-      namespace,
+      namespace: defaultNamespace,
+      namedNamespace,
       path,
       route: this.#parts.routes.routeOf(message),
       scope: scopeOf(message),

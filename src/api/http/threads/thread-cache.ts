@@ -113,8 +113,8 @@ export class ThreadCache {
 }
 
 /** Everything that the main thread would see of the request, with its token. Undefined if it can get no lease. */
-function keyOf({ route, namespace, path, query, headers }: ClassifiedRequest): string | undefined {
+function keyOf({ route, namedNamespace, path, query, headers }: ClassifiedRequest): string | undefined {
   if (!route.isLeasable || route.isWrite || waitsForChange.test(query)) return undefined
-  const key = JSON.stringify([namespace, path, query, headers])
+  const key = JSON.stringify([namedNamespace, path, query, headers])
   return key.length <= keyLengthMax ? key : undefined
 }

@@ -11,7 +11,6 @@ const perTurn = 64
 type Send = () => number
 
 /** Undefined for `default`. */
-type Namespace = string | undefined
 
 /**
  * Limits the rate at which the streams of a server send. A stream that has to wait sends all changes from that time in one message, so more
@@ -25,8 +24,8 @@ export class Pacer {
   readonly #clock: Clock
   readonly #namespaceCount: () => number
   /** The waiting streams of each namespace in FIFO order. The namespaces are in the order of their turns. */
-  readonly #due = new Map<Namespace, Set<Send>>()
-  readonly #sentInPeriod = new Map<Namespace, number>()
+  readonly #due = new Map<string, Set<Send>>()
+  readonly #sentInPeriod = new Map<string, number>()
   #isScheduled = false
   #awaitsPeriod = false
   /** Negative after an overdraft. */
@@ -39,17 +38,17 @@ export class Pacer {
     this.#namespaceCount = namespaceCount
   }
 
-  add(namespace: Namespace, send: Send): void {
+  add(namespace: string, send: Send): void {
     this.#due.set(namespace, (this.#due.get(namespace) ?? new Set<Send>()).add(send))
     this.#schedule()
   }
 
-  remove(namespace: Namespace, send: Send): void {
+  remove(namespace: string, send: Send): void {
     const due = this.#due.get(namespace)
     if (due?.delete(send) && due.size === 0) this.#due.delete(namespace)
   }
 
-  #maySend(namespace: Namespace): boolean {
+  #maySend(namespace: string): boolean {
     return this.#left > 0 || (this.#sentInPeriod.get(namespace) ?? 0) < this.#share
   }
 

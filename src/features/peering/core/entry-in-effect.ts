@@ -1,4 +1,5 @@
 /** Whether the stored entry `exported-services` exports anything here. Pure. */
+import { defaultNamespace } from '../../../domain/namespace.ts'
 import type { StateReader, Topic } from '../../../state/reader.ts'
 import { metadataTopic } from '../../../state/topics.ts'
 import { hasOwnEntries } from '../../mesh/entries/origin.ts'
@@ -9,8 +10,8 @@ import { hasSecrets, peeringTable } from '../state/peerings.ts'
 /** The entry covers only the namespace `default`. */
 export type Place = 'primary' | 'secondary' | 'other-namespace'
 
-export function placeOf(namespace: string | undefined, isPrimary: boolean): Place {
-  if (namespace !== undefined) return 'other-namespace'
+export function placeOf(namespace: string, isPrimary: boolean): Place {
+  if (namespace !== defaultNamespace) return 'other-namespace'
   return isPrimary ? 'primary' : 'secondary'
 }
 

@@ -1,5 +1,6 @@
 /** Turns one instance of a peer into a row, or tells why it is skipped. Pure. */
 import { weightCheckId } from '../../../domain/check-ids.ts'
+import { defaultNamespace } from '../../../domain/namespace.ts'
 import { mayBeWithdrawn, worstStatus } from '../../../domain/traffic.ts'
 import { formatBytes } from '../../../formats/bytes.ts'
 import { readNode } from '../../../consul-json/node.ts'
@@ -16,7 +17,7 @@ import { nameLengthMax } from './inbox.ts'
 export interface ImportPlace {
   readonly peer: string
   /** Undefined in `default`. */
-  readonly namespace: string | undefined
+  readonly namespace: string
   /** Our DNS domains, in lower case and with the longest first. */
   readonly domains: readonly string[]
   /** Ours. */
@@ -117,7 +118,9 @@ export function addressAtPeer(address: string, place: ImportPlace): string {
   const labels = name.slice(0, -domain.length - 1)
   if (!/.\.(?:service|node)$/.test(labels))
     throw invalid(`its address ${excerpt(address, 64)} would be resolved in this cluster`)
-  return [labels, ...(namespace === undefined ? [] : [namespace, 'ns']), peer, 'peer', domain].join('.')
+  return [labels, ...(namespace === defaultNamespace ? [] : [namespace, 'ns']), peer, 'peer', domain].join(
+    '.',
+  )
 }
 
 /** An agent has its name in all namespaces, and certificates are made for that name. No certificate has the peer's label. */

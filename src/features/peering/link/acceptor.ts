@@ -1,6 +1,7 @@
 /** Serves the two calls of a dialer. The server name of the TLS handshake selects the peering and its namespace. */
 import type { Socket } from 'node:net'
 import { InvariantViolation } from '../../../base/invariant.ts'
+import { defaultNamespace } from '../../../domain/namespace.ts'
 import type { Registry } from '../../../ports/registry.ts'
 import type { Refusals } from '../../../rpc/refusals.ts'
 import { leaderMoved } from '../../../server/leader-moved.ts'
@@ -69,7 +70,7 @@ export function serveCall(call: IncomingCall, caller: Caller, ports: AcceptorPor
 function describe(callee: Callee | undefined): string {
   if (!callee) return 'a peering that has just ended'
   const { namespace } = callee.namespace.registry
-  return `the peer ${callee.peering.name}${namespace ? ` of the namespace ${namespace}` : ''}`
+  return `the peer ${callee.peering.name}${namespace === defaultNamespace ? '' : ` of the namespace ${namespace}`}`
 }
 
 /** Our own errors may name servers and sizes, which are no business of a stranger. */

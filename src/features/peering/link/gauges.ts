@@ -1,10 +1,11 @@
 /** Reports the gauges of `metrics.ts` for the peerings of all namespaces. */
 import type { LabelledValue, Metrics } from '../../../domain/metrics.ts'
+import { defaultNamespace } from '../../../domain/namespace.ts'
 import type { Peering } from '../state/peerings.ts'
 import type { PeeringStore } from './store.ts'
 
 interface MeasuredNamespace {
-  readonly registry: { readonly namespace?: string }
+  readonly registry: { readonly namespace: string }
   readonly peerings: Pick<PeeringStore, 'all' | 'exportsOf'>
   readonly links: { readonly isLeading: boolean }
 }
@@ -18,7 +19,7 @@ export function measurePeerings(metrics: Metrics, namespaces: Iterable<MeasuredN
       const labels = {
         peer_name: peering.name,
         peer_id: peering.id,
-        ...(namespace && { namespace }),
+        ...(namespace !== defaultNamespace && { namespace }),
       }
       const value = valueOf(peering, peerings)
       return value === undefined ? [] : [{ labels, value }]

@@ -22,7 +22,7 @@ export function importQuota(
 ): ImportQuota {
   return {
     usageAfter(growth) {
-      const own = namespaces.usageOf(registry.namespace ?? defaultNamespace)
+      const own = namespaces.usageOf(registry.namespace)
       const quotas = [own, namespaces.usageOf(defaultNamespace)].flatMap((each) => each ?? [])
       // Other records may have filled the registry. That must stop additions, but not replacements.
       const ofRegistry = Math.max(0, Math.min(...quotas.map((each) => each.limitBytes - each.usedBytes)))

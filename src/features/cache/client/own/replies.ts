@@ -20,7 +20,7 @@ export interface ListRead {
   readonly service: string
   readonly query: QueryString
   readonly datacenter: string
-  readonly namespace?: string | undefined
+  readonly namespace: string
 }
 
 /** Each row is the JSON of one instance. */
