@@ -55,7 +55,8 @@ export async function countsAsAnonymous(
 
 /** The list starts with the nearest. Unlike `/v1/agent/self`, it needs no permission. */
 async function ownDatacenter(send: Send): Promise<string | undefined> {
-  const names = jsonOf(await send(locate('GET /v1/catalog/datacenters', { query: { dc: undefined } })))
+  // This removes the datacenter that the sender adds to every request.
+  const names = jsonOf(await send({ ...locate('GET /v1/catalog/datacenters'), query: { dc: undefined } }))
   return Array.isArray(names) ? String(names[0]).toLowerCase() : undefined
 }
 

@@ -40,10 +40,11 @@ export interface ServiceOptions extends ReadOptions {
   readonly near?: string | undefined
 }
 
-function narrowed({ tags, nodeMeta = {}, near }: ServiceOptions) {
-  const meta = Object.entries(nodeMeta).map(([name, value]) => `${name}:${value}`)
-  return { tag: tags, near, 'node-meta': meta }
-}
+const byNodeMeta = ({ nodeMeta = {} }: ServiceOptions) => ({
+  'node-meta': Object.entries(nodeMeta).map(([name, value]) => `${name}:${value}`),
+})
+const byNode = (options: ServiceOptions) => ({ near: options.near, ...byNodeMeta(options) })
+const narrowed = (options: ServiceOptions) => ({ tag: options.tags, ...byNode(options) })
 
 /** Selects overrides: those of a node, of one instance on it, or of a service. */
 export interface OverrideSelection {
@@ -72,14 +73,14 @@ export class Catalog extends Endpoints {
   }
 
   nodes(options: Omit<ServiceOptions, 'tags'> = {}): Read<readonly Node[]> {
-    return this.read('GET /v1/catalog/nodes', { query: narrowed(options), options })
+    return this.read('GET /v1/catalog/nodes', { query: byNode(options), options })
   }
 
   /** The names of all services, with their tags. */
   services(
     options: Pick<ServiceOptions, keyof ReadOptions | 'nodeMeta'> = {},
   ): Read<Readonly<Record<string, readonly string[]>>> {
-    return this.read('GET /v1/catalog/services', { query: narrowed(options), options })
+    return this.read('GET /v1/catalog/services', { query: byNodeMeta(options), options })
   }
 
   service(name: string, options: ServiceOptions = {}): Read<readonly CatalogService[]> {
@@ -276,7 +277,7 @@ export class Health extends Endpoints {
   checks(service: string, options: ServiceOptions = {}): Read<readonly Check[]> {
     return this.read('GET /v1/health/checks/{service}', {
       path: { service },
-      query: narrowed(options),
+      query: byNode(options),
       options,
     })
   }
@@ -287,7 +288,7 @@ export class Health extends Endpoints {
   }
 
   state(state: Status | 'any', options: ServiceOptions = {}): Read<readonly Check[]> {
-    return this.read('GET /v1/health/state/{state}', { path: { state }, query: narrowed(options), options })
+    return this.read('GET /v1/health/state/{state}', { path: { state }, query: byNode(options), options })
   }
 
   /** Health changes, newest first. Only in Proconsul. */

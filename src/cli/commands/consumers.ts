@@ -23,9 +23,11 @@ export const catalogConsumers = agentCommand({
   },
   errorPrefix: 'Error listing consumers',
   async run({ flags: { key, missing, filter, json }, args, api, cli }) {
-    const query = { filter, peers: args.length > 0 }
+    const query = { filter }
     const requests = [
-      ...args.map((service) => locate('GET /v1/catalog/consumers/{service}', { path: { service }, query })),
+      ...args.map((service) =>
+        locate('GET /v1/catalog/consumers/{service}', { path: { service }, query: { filter, peers: true } }),
+      ),
       ...(key === undefined
         ? []
         : [
