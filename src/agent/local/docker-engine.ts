@@ -70,6 +70,9 @@ export interface EngineRequest {
 /** A list of 1,000 containers takes about 2 MiB. */
 const answerBytesMax = 64 * 1_048_576
 
+/** API 1.52 is the newest that is known to have every field that we read. Newer versions may remove some. */
+const minorVersionMax = 52
+
 /** The API version prefix of each engine, such as `/v1.47`. */
 const prefixes = processLocal(() => new Map<string, string>())
 
@@ -85,6 +88,12 @@ export async function sendToEngine(address: EngineAddress, request: EngineReques
     prefix = answer.status === 400 ? await askPrefix(address, request.signal) : ''
     answer = await open(address, { ...request, path: prefix + request.path })
   }
+  if (answer.status === 400 && prefix === `/v1.${minorVersionMax}`) {
+    // The engine may be too new for this version. If the request itself is bad, the version stays.
+    answer.body.destroy()
+    answer = await open(address, request)
+    if (answer.status !== 400) prefix = ''
+  }
   if (answer.status !== 403) prefixes.set(address.text, prefix)
   if (answer.status < 300) return answer.body
   throw new EngineRefusal(answer.status, await textOf(answer.body))
@@ -94,8 +103,9 @@ export async function sendToEngine(address: EngineAddress, request: EngineReques
 async function askPrefix(address: EngineAddress, signal: AbortSignal): Promise<string> {
   const { headers, body } = await open(address, { path: '/_ping', signal })
   body.destroy()
-  const version = String(headers['api-version'])
-  return /^\d+\.\d+$/.test(version) ? `/v${version}` : ''
+  const [, major, minor] = /^(\d+)\.(\d+)$/.exec(String(headers['api-version'])) ?? []
+  if (minor === undefined) return ''
+  return `/v1.${major === '1' ? Math.min(Number(minor), minorVersionMax) : minorVersionMax}`
 }
 
 async function open(

@@ -206,20 +206,15 @@ function portsOf(inspection: Inspection, networkOwner: Inspection): Port[] {
 }
 
 /** Linux signal numbers, because the engine may run on a different OS than the agent. */
-const signals: Readonly<Record<string, number>> = {
-  HUP: 1,
-  INT: 2,
-  QUIT: 3,
-  KILL: 9,
-  USR1: 10,
-  USR2: 12,
-  TERM: 15,
-  WINCH: 28,
-  PWR: 30,
-  'RTMIN+3': 37,
-}
+/** The signals of Linux from 1 to 31, whichever system the agent runs on. */
+const signals =
+  `HUP INT QUIT ILL TRAP ABRT BUS FPE KILL USR1 SEGV USR2 PIPE ALRM TERM STKFLT CHLD CONT STOP TSTP TTIN TTOU URG XCPU XFSZ
+  VTALRM PROF WINCH IO PWR SYS`.split(/\s+/)
 
 /** Returns NaN for an unknown name. */
 export function signalNumber(text: string): number {
-  return signals[text.toUpperCase().replace(/^SIG/, '')] ?? Number(text)
+  const name = text.toUpperCase().replace(/^SIG/, '')
+  const [, end, offset = '0'] = /^RT(MIN|MAX)([+-]\d+)?$/.exec(name) ?? []
+  if (end) return (end === 'MIN' ? 34 : 64) + Number(offset)
+  return signals.indexOf(name) + 1 || Number(text)
 }

@@ -11,8 +11,10 @@ export interface Exit {
 /** What the agent observed about a container before it exited. */
 export interface ExitEvidence {
   readonly stopSignal: number
-  /** Whether the container received its stop signal, or may have while the agent was not listening. */
-  stop: 'seen' | 'possible' | 'no'
+  /** Whether the engine reported a stop, the container received its stop signal, or it may have while the agent was not listening. */
+  stop: 'reported' | 'seen' | 'possible' | 'no'
+  /** Whether it received any signal, which `docker stop --signal` may have sent. */
+  wasSignalled?: boolean
   wasKilled: boolean
   ranOutOfMemory: boolean
 }
@@ -33,6 +35,7 @@ export function endingOf(exit: Exit, { stop, stopSignal, wasKilled, ranOutOfMemo
   const { name, exitCode } = exit
   const isKilled = exitCode === signalled + killSignal
   const hasObeyed = exitCode === 0 || exitCode === signalled + stopSignal
+  if (stop === 'reported') return stopped(name)
   // The engine kills a container that takes too long to stop.
   if ((stop !== 'no' && hasObeyed) || (stop === 'seen' && wasKilled)) return stopped(name)
   if (exitCode === undefined) return ending('crashed', name, 'has ended')

@@ -26,7 +26,7 @@ const synonyms = new Map([
 ])
 const networkActions = ['connect', 'disconnect']
 const actions = [
-  ...'start kill oom die destroy pause unpause rename health_status'.split(' '),
+  ...'start kill stop oom die destroy pause unpause rename health_status'.split(' '),
   ...networkActions,
   ...synonyms.keys(),
 ]

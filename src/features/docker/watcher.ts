@@ -59,6 +59,8 @@ export const requestTimeoutMs = 10_000
 export const retryMs = 1_000
 /** `docker stop --time` may wait longer than the container's own timeout, and no event reports how long. */
 export const stoppingMsMin = 60_000
+/** The `stop` event may follow the `die` event, within milliseconds. */
+export const stopEventMsMax = 250
 const inspectionsMax = 8
 
 export class ContainerWatcher {
@@ -72,6 +74,8 @@ export class ContainerWatcher {
   readonly #inspecting = new Map<string, { isOutdated: boolean }>()
   /** The containers that received their stop signal. */
   readonly #stopping = new Map<string, { readonly startedAt: string; readonly cancel: Stop }>()
+  /** The containers that exited after a signal. Until a `stop` event arrives or the time is up, the cause is unknown. */
+  readonly #undecided = new Map<string, { readonly exit: ContainerEvent; readonly cancel: Stop }>()
   /** The exit evidence that events have provided for each container since it started. */
   readonly #signs = new Map<string, Partial<Omit<ExitEvidence, 'stopSignal'>>>()
   /** The containers that have started, and have not been seen with services since. */
@@ -91,7 +95,7 @@ export class ContainerWatcher {
 
   stop(): void {
     this.#disconnect()
-    for (const { cancel } of this.#stopping.values()) cancel()
+    for (const { cancel } of [...this.#stopping.values(), ...this.#undecided.values()]) cancel()
   }
 
   #disconnect(): void {
@@ -188,7 +192,11 @@ export class ContainerWatcher {
       .filter(({ id, networkOwnerId }) => id !== networkOwnerId)
   }
 
-  #onEvent({ id, action, signal, exit, attributes }: ContainerEvent): void {
+  #onEvent(event: ContainerEvent): void {
+    const { id, action, signal } = event
+    if (action === 'stop') this.#noteSigns(id, { stop: 'reported' })
+    if (['stop', 'start', 'destroy'].includes(action)) this.#decide(id)
+    if (action === 'stop') return
     if (action === 'kill') return this.#onSignal(id, signalNumber(signal))
     if (action === 'oom') return this.#noteSigns(id, { ranOutOfMemory: true })
     if (action === 'health_status') this.#podman?.noteHealthEvent(id)
@@ -201,6 +209,22 @@ export class ContainerWatcher {
     this.#listed.delete(id)
     for (const guest of this.#guests()) if (guest.networkOwnerId === id) this.#inspectSoon(guest.id)
     if (action !== 'die' && action !== 'destroy') return this.#inspectSoon(id)
+    const signs = this.#signsOf(id)
+    const mayBeStop = signs.wasSignalled && endingOf(event.exit, signs).cause === 'crashed'
+    if (action === 'destroy' || !mayBeStop) return this.#onGone(event)
+    const cancel = this.#parts.clock.after(stopEventMsMax, () => this.#decide(id))
+    this.#undecided.set(id, { exit: event, cancel })
+  }
+
+  #decide(id: string): void {
+    const undecided = this.#undecided.get(id)
+    if (!undecided) return
+    undecided.cancel()
+    this.#undecided.delete(id)
+    this.#onGone(undecided.exit)
+  }
+
+  #onGone({ id, action, exit, attributes }: ContainerEvent): void {
     this.#queue.delete(id)
     const ending = action === 'die' ? endingOf(exit, this.#signsOf(id)) : undefined
     const lastSeen = this.#known.get(id)
@@ -244,6 +268,7 @@ export class ContainerWatcher {
   #onSignal(id: string, signal: number): void {
     const container = this.#known.get(id)
     if (signal === this.#signsOf(id).stopSignal) this.#noteSigns(id, { stop: 'seen' })
+    if (signal > 0) this.#noteSigns(id, { wasSignalled: true })
     if (signal === killSignal) this.#noteSigns(id, { wasKilled: true })
     if (!container || signal !== container.stopSignal || this.#stopping.has(id)) return
     const cancel = this.#parts.clock.after(Math.max(container.stopTimeoutMs + 5_000, stoppingMsMin), () => {
@@ -275,7 +300,7 @@ export class ContainerWatcher {
     this.#inspecting.set(id, inspection)
     try {
       const reading = await this.#read(id)
-      if (!inspection.isOutdated && !signal.aborted) this.#report(id, reading)
+      if (!inspection.isOutdated && !signal.aborted && !this.#undecided.has(id)) this.#report(id, reading)
     } catch (error) {
       // The services stay as they are, and the next comparison tries again.
       this.#listed.delete(id)

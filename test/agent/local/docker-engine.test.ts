@@ -98,6 +98,17 @@ test('the engine is asked for its version once, and again when it refuses that o
 })
 
 test.each([
+  ['1.9', '/v1.9/info', '/_ping /v1.9/info /v1.9/info'],
+  ['1.100', '/v1.52/info', '/_ping /v1.52/info /v1.52/info'],
+  ['2.0', '/info', '/_ping /v1.52/info /info /info'],
+])('an engine with the API version %s that accepts %s is asked %s', async (version, accepted, asked) => {
+  const engine = await anEngine((path) => (path === '/_ping' || path === accepted ? 200 : 400))
+  engine.version = version
+  expect([await engine.ask(), await engine.ask()]).toEqual([[], []])
+  expect(engine.asked.join(' ')).toBe(asked)
+})
+
+test.each([
   [['/info'], '/_ping /info /info'],
   [['/_ping', '/info'], '/_ping /v1.41/info /info /info'],
 ])('behind a proxy that only allows %j, paths have no version', async (allowed, asked) => {

@@ -1,7 +1,8 @@
 /** The catalog learns why a container has ended. */
 import { expect, test } from 'vitest'
+import { signalNumber } from '../../../src/features/docker/container.ts'
 import { crashesMax } from '../../../src/features/docker/crashes.ts'
-import { stoppingMsMin } from '../../../src/features/docker/watcher.ts'
+import { stopEventMsMax, stoppingMsMin } from '../../../src/features/docker/watcher.ts'
 import type { MockEngine } from './mock-engine.ts'
 import { aHost, anAgent } from './world.ts'
 
@@ -47,8 +48,47 @@ test.each([
     engine.emit('a', signal === 'oom' ? 'oom' : 'kill', { signal })
   exit(engine, exitCode)
   engine.emit('a', 'disconnect')
+  // Events are read in order, so the agent has then seen the exit.
+  engine.set('b', { labels: { ...labels, SERVICE_ID: 'b' } }, 'start')
+  await agent.until(() => agent.ids().includes('b'))
+  agent.clock.advance(stopEventMsMax)
   expect(await told(agent)).toBe(expected)
 })
+
+test.each([
+  ['stop die', 0],
+  ['die stop', 0],
+  ['die disconnect stop', 130],
+])(
+  '"docker stop --signal" is no crash, with the events "%s" and the exit code %i',
+  async (events, exitCode) => {
+    const { engine, agent } = await running()
+    engine.emit('a', 'kill', { signal: '2' })
+    for (const event of events.split(' '))
+      if (event === 'die') exit(engine, exitCode)
+      else engine.emit('a', event)
+    expect(await told(agent)).toBe(stopped)
+  },
+)
+
+test('a crash after a reload is told, although the container restarts at once', async () => {
+  const { engine, agent } = await running()
+  engine.emit('a', 'kill', { signal: '1' })
+  exit(engine, 1)
+  engine.emit('a', 'start')
+  expect(await told(agent)).toBe(crashed('exited', 1))
+})
+
+test.each([
+  ['SIGTERM', 15],
+  ['abrt', 6],
+  ['SIGPWR', 30],
+  ['SIGRTMIN', 34],
+  ['SIGRTMIN+4', 38],
+  ['RTMAX-1', 63],
+  ['3', 3],
+  ['SIGNONE', Number.NaN],
+])('the stop signal %s is %d', (name, number) => expect(signalNumber(name)).toBe(number))
 
 test.each([
   [0, stopped],
