@@ -44,7 +44,7 @@ export function skipThreadsAtExit(): void {
   try {
     process.on('exit', loadExit())
   } catch {
-    // Without `node:ffi`, the exit waits.
+    // Where `node:ffi` cannot call `_exit`, the exit waits.
   }
 }
 

@@ -44,7 +44,7 @@ const options = {
   maxHeaderListPairs: 2_000,
   // Otherwise a header with a space at its end is dropped silently, and a request with a token becomes anonymous.
   strictFieldWhitespaceValidation: false,
-  // No limit: the counter of Node.js 24.16 leaks with each cancelled response.
+  // No limit: the counter of Node.js 26.10 leaks with each cancelled response.
   maxSessionMemory: 2 ** 31,
   // Clients cancel blocking queries by resetting their streams. Beyond this, the connection is closed.
   streamResetBurst: 2 * streamsMax,

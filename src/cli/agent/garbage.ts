@@ -72,7 +72,7 @@ async function reclaimer(): Promise<() => void> {
   setFlagsFromString('--expose-gc')
   const gc = runInNewContext('gc') as (options?: { readonly type: 'minor' }) => void
   setFlagsFromString('--no-expose-gc')
-  // On other systems and older Node.js releases, freed native memory is not returned to the system.
+  // Without glibc, freed native memory is not returned to the system.
   const trim = await loadMallocTrim().catch(() => undefined)
   return () => {
     gc()
