@@ -380,6 +380,11 @@ const retiredIdioms: readonly { idiom: RegExp; use: string; except: readonly str
     use: 'a comparison with defaultNamespace',
     except: [],
   },
+  {
+    idiom: /@aws-sdk\/credential-provider(?:s|-node|-ini)'/,
+    use: 'credentialsFor, which never moves on to another identity',
+    except: [],
+  },
 ]
 
 test.each(retiredIdioms)('instead of $idiom, use $use', ({ idiom, except }) => {

@@ -77,6 +77,9 @@ function library(folder: string): Part {
   const texts = files.map((file) => readFileSync(join(folder, file), 'utf8').trim())
   if (texts.length === 0 && license === 'MIT')
     texts.push(mitLicence(typeof author === 'object' ? author.name : author))
+  // Ours is the unchanged text of that licence.
+  if (texts.length === 0 && license === 'Apache-2.0')
+    texts.push(readFileSync(join(root, 'LICENSE'), 'utf8').trim())
   const component: Component = {
     type: 'library',
     name,

@@ -1,38 +1,45 @@
 /** The role and the region of this instance or container. */
-import { readFile } from 'node:fs/promises'
 import { jsonFrom, StatusError, textFrom, type CloudContext } from './ask.ts'
-import { complete, type AwsCredentials } from './aws-request.ts'
+import { issuedBy, type AwsCredentials, type Settings } from './aws-request.ts'
+import { readCredential } from './credential-file.ts'
 
-interface Temporary {
-  readonly AccessKeyId?: string
-  readonly SecretAccessKey?: string
-  readonly Token?: string
-}
+/** These services are local, so a response that takes longer than this was dropped. */
+const localTimeoutMs = 2_000
 
-export async function fromContainer(cloud: CloudContext): Promise<AwsCredentials | undefined> {
+/** The SDK uses no proxy here, and plain HTTP only for loopback and the addresses of ECS and EKS. */
+export async function fromContainer({ environment }: CloudContext): Promise<AwsCredentials | undefined> {
   const {
-    AWS_CONTAINER_CREDENTIALS_RELATIVE_URI: path,
-    AWS_CONTAINER_CREDENTIALS_FULL_URI: url = path && `http://169.254.170.2${path}`,
+    AWS_CONTAINER_CREDENTIALS_RELATIVE_URI: path = '',
+    AWS_CONTAINER_CREDENTIALS_FULL_URI: url = '',
     AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE: file,
-    AWS_CONTAINER_AUTHORIZATION_TOKEN: fixed,
-  } = cloud.environment
-  if (!url) return undefined
-  const token = file ? (await readFile(file, 'utf8')).trim() : fixed
-  const headers = token ? { Authorization: token } : {}
-  return ofRole(await jsonFrom<Temporary>(cloud, { url, headers, isDirect: true }))
+    AWS_CONTAINER_AUTHORIZATION_TOKEN: fixed = '',
+  } = environment
+  if (!url && !path) {
+    if (!file && !fixed) return undefined
+    throw new Error("a container's authorization token is set; set AWS_CONTAINER_CREDENTIALS_FULL_URI too")
+  }
+  const { fromHttp } = await import('@aws-sdk/credential-provider-http')
+  try {
+    // Empty values keep it from reading `process.env`.
+    return await fromHttp({
+      awsContainerCredentialsFullUri: url,
+      awsContainerCredentialsRelativeUri: url ? '' : path,
+      awsContainerAuthorizationToken: file ? await readCredential('its token', file) : fixed,
+      awsContainerAuthorizationTokenFile: '',
+      timeout: localTimeoutMs,
+    })()
+  } catch (error) {
+    const variable = `AWS_CONTAINER_CREDENTIALS_${url ? 'FULL' : 'RELATIVE'}_URI`
+    throw new Error(`the container's role (${variable}): ${(error as Error).message}`, { cause: error })
+  }
 }
 
+/** The SDK's provider cannot read the region, and would use a proxy that an embedding application has set for `node:http`. */
 export async function fromInstance(cloud: CloudContext): Promise<AwsCredentials> {
   const read = await openMetadata(cloud, 'set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE')
   const path = '/latest/meta-data/iam/security-credentials/'
   const [role = ''] = (await read(path)).split('\n')
-  return ofRole(JSON.parse(await read(path + role.trim())) as Temporary)
-}
-
-function ofRole({ AccessKeyId, SecretAccessKey, Token }: Temporary): AwsCredentials {
-  const found = complete(AccessKeyId, SecretAccessKey, Token)
-  if (!found) throw new Error('the IAM role of this host has no credentials')
-  return found
+  return issuedBy('the IAM role of this host', JSON.parse(await read(path + role.trim())) as Settings)
 }
 
 export async function regionFor(cloud: CloudContext): Promise<string> {
@@ -48,9 +55,6 @@ export async function regionFor(cloud: CloudContext): Promise<string> {
   if (!region) throw new Error('the region of this host is unknown; set the region option')
   return region
 }
-
-/** The metadata service is local, so a response that takes longer than this was dropped. */
-const tokenTimeoutMs = 2_000
 
 /** Returns a function that reads a path of the metadata service. `remedy`: how to do without that service. */
 async function openMetadata(cloud: CloudContext, remedy: string): Promise<(path: string) => Promise<string>> {
@@ -76,7 +80,7 @@ async function tokenFrom(endpoint: string, cloud: CloudContext): Promise<string 
       method: 'PUT',
       headers: { 'X-aws-ec2-metadata-token-ttl-seconds': '60' },
       isDirect: true,
-      timeoutMs: tokenTimeoutMs,
+      timeoutMs: localTimeoutMs,
     })
   } catch (error) {
     const isForbidden = cloud.environment['AWS_EC2_METADATA_V1_DISABLED']?.toLowerCase() === 'true'

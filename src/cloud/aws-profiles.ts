@@ -1,57 +1,114 @@
-/** The profiles in `~/.aws/config` and `~/.aws/credentials`. */
+/**
+ * Chooses the source of a profile's credentials. The SDK's `fromIni` would skip half a key, ignore `AWS_EC2_METADATA_DISABLED`,
+ * and run `credential_process` without a time limit and with the agent's own environment.
+ */
+import { existsSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { parseKnownFiles } from '@smithy/core/config'
+import { system } from '../system/system.ts'
 import type { CloudContext } from './ask.ts'
+import { fromContainer, fromInstance } from './aws-host.ts'
+import { issuedBy, keysIn, keyVariables, type AwsCredentials, type Settings } from './aws-request.ts'
+import { jsonFromProgram } from './credential-program.ts'
 
-export type Profile = Readonly<Record<string, string | undefined>>
-
-export interface Profiles {
-  /** The file names, for error messages. */
-  readonly files: string
-  readonly byName: ReadonlyMap<string, Profile>
+interface Context {
+  readonly region: string
+  readonly cloud: CloudContext
+  readonly files: { readonly configFilepath: string; readonly filepath: string; readonly ignoreCache: true }
+  readonly profiles: Readonly<Record<string, Settings>>
 }
 
-/** If both files have a setting, the credentials file wins. */
-export async function readProfiles({ environment, home }: CloudContext): Promise<Profiles> {
-  const config = await read(environment['AWS_CONFIG_FILE'], join(home, '.aws/config'))
-  const credentials = await read(environment['AWS_SHARED_CREDENTIALS_FILE'], join(home, '.aws/credentials'))
-  const byName = new Map<string, Profile>()
-  const add = (name: string, settings: Profile): void =>
-    void byName.set(name, { ...byName.get(name), ...settings })
-  for (const [title, settings] of sectionsIn(config.text)) {
-    const name = title === 'default' ? title : /^profile\s+(?!\s)"?(.+?)"?$/.exec(title)?.[1]
-    if (name !== undefined) add(name, settings)
-  }
-  for (const [name, settings] of sectionsIn(credentials.text)) add(name, settings)
-  return { files: `${config.file} or ${credentials.file}`, byName }
+/** Undefined if the profile defines no credentials, or if no profile was selected and there is no default profile. */
+export async function fromChosenProfile(
+  region: string,
+  cloud: CloudContext,
+): Promise<AwsCredentials | undefined> {
+  const name = cloud.environment['AWS_PROFILE'] || cloud.environment['AWS_DEFAULT_PROFILE'] || 'default'
+  const files = {
+    configFilepath: await readable('AWS_CONFIG_FILE', '.aws/config', cloud),
+    filepath: await readable('AWS_SHARED_CREDENTIALS_FILE', '.aws/credentials', cloud),
+    ignoreCache: true,
+  } as const
+  const profiles = await parseKnownFiles(files)
+  if (name === 'default' && !profiles[name]) return undefined
+  return fromProfile(name, [], { region, cloud, files, profiles })
 }
 
-/** System services often cannot read their home directory, so only an explicitly selected file must be readable. */
-async function read(chosen: string | undefined, usual: string): Promise<{ file: string; text: string }> {
-  const file = chosen || usual
-  const text = await readFile(file, 'utf8').catch((error: NodeJS.ErrnoException) => {
-    if (chosen && error.code !== 'ENOENT') throw new Error(`${file} cannot be read: ${error.message}`)
-    return ''
+/** The SDK takes an unreadable file for an empty one. That is only right for a home directory that is closed to a service. */
+async function readable(
+  variable: string,
+  usual: string,
+  { environment, home }: CloudContext,
+): Promise<string> {
+  const file = environment[variable] || join(home, usual)
+  if (!environment[variable] && !existsSync(file)) return file
+  await readFile(file).catch(({ code }: NodeJS.ErrnoException) => {
+    throw new Error(`cannot read ${file} (${code}); check that file and its permissions, or ${variable}`)
   })
-  return { file, text }
+  return file
 }
 
-function sectionsIn(text: string): readonly (readonly [title: string, settings: Profile])[] {
-  const sections: [string, Record<string, string>][] = []
-  /** A setting without a value, such as `s3 =`, owns the lines below it that are indented further. */
-  let parentIndent = Infinity
-  for (const line of text.split(/\r?\n/)) {
-    const title = /^\s*\[([^\]]*)\]/.exec(line)?.[1]
-    if (title !== undefined) {
-      sections.push([title.trim(), {}])
-      parentIndent = Infinity
-    }
-    const [, indent = '', name, rest = ''] = /^(\s*)(\w+)\s*[=:](.*)$/.exec(line) ?? []
-    const settings = sections.at(-1)?.[1]
-    if (name === undefined || !settings || indent.length > parentIndent) continue
-    const value = rest.replace(/\s[#;].*/, '').trim()
-    parentIndent = value === '' ? indent.length : Infinity
-    settings[name.toLowerCase()] = value.replace(/^"([^"]*)"$/, '$1')
+/** `dependents`: the profiles that need this one to assume their role. */
+async function fromProfile(
+  name: string,
+  dependents: readonly string[],
+  context: Context,
+): Promise<AwsCredentials | undefined> {
+  const { region, cloud, files, profiles } = context
+  const label = `the AWS profile "${name}"`
+  const fail = (reason: string): never => {
+    throw new Error(`${label} ${reason}`)
   }
-  return sections
+  const written =
+    profiles[name] ??
+    fail(`is not in ${files.configFilepath} or ${files.filepath}; add it, or correct its name`)
+  // The AWS CLI ignores the case of these names.
+  const profile = Object.fromEntries(
+    Object.entries(written).map(([key, value]) => [key.toLowerCase(), value]),
+  )
+  const keys = keysIn(profile, ['aws_access_key_id', 'aws_secret_access_key', 'aws_session_token'], label)
+  // A source profile's keys end the chain, so a profile can be its own source.
+  if (keys && (dependents.length > 0 || !(profile['source_profile'] || profile['credential_source'])))
+    return keys
+  if (dependents.includes(name)) fail('is its own source_profile; give it keys, or another source')
+  if (profile['mfa_serial'] && profile['role_arn']) fail('needs an MFA code; use another profile')
+  if (profile['role_arn']) {
+    const source =
+      profile['web_identity_token_file'] ||
+      (await sourceOf(profile, [...dependents, name], context)) ||
+      fail('has role_arn, but no credentials; set source_profile or credential_source')
+    return (await import('./aws-sdk.ts')).assumeRole(profile, source, region, cloud)
+  }
+  if (profile['credential_process']) return fromProcess(label, profile['credential_process'], cloud)
+  if (Object.keys(profile).some((key) => key.startsWith('sso_')))
+    return (await import('./aws-sdk.ts')).signOn({ ...files, profile: name }, cloud)
+  if (profile['login_session'])
+    fail('needs "aws login"; use credential_process with "aws configure export-credentials"')
+  const orphan = ['source_profile', 'credential_source', 'web_identity_token_file'].find(
+    (key) => profile[key],
+  )
+  return orphan === undefined ? undefined : fail(`has ${orphan}; set role_arn too`)
+}
+
+async function sourceOf(
+  { source_profile: name, credential_source: source }: Settings,
+  dependents: readonly string[],
+  context: Context,
+): Promise<AwsCredentials | undefined> {
+  if (name) return fromProfile(name, dependents, context)
+  if (source === 'Environment') return keysIn(context.cloud.environment, keyVariables)
+  if (source === 'EcsContainer') return fromContainer(context.cloud)
+  return source === 'Ec2InstanceMetadata' ? fromInstance(context.cloud) : undefined
+}
+
+async function fromProcess(
+  label: string,
+  line: string,
+  { environment }: CloudContext,
+): Promise<AwsCredentials> {
+  const name = `credential_process of ${label}`
+  // AWS ignores $SHELL.
+  const [command, ...args] = system.programs.shell(line, {})
+  return issuedBy(name, await jsonFromProgram({ name, command, args, environment }))
 }

@@ -4,7 +4,7 @@ import type { CloudSearch } from '../config/clouds.ts'
 import { jsonFrom, textFrom, type CloudRequest, type CloudContext } from './ask.ts'
 import { credentialsFor } from './aws-credentials.ts'
 import { regionFor } from './aws-host.ts'
-import { endpointOf, signed, type AwsCredentials } from './aws-request.ts'
+import { ownEndpointOf, publicEndpointOf, signed, type AwsCredentials } from './aws-request.ts'
 import type { FindAddresses } from './discover.ts'
 
 type Options = CloudSearch['options']
@@ -28,7 +28,7 @@ function requestTo(
   service: 'ec2' | 'ecs',
   request: { readonly headers: Readonly<Record<string, string>>; readonly body: string },
 ): Promise<CloudRequest> {
-  const url = options['endpoint'] ?? endpointOf(service, region, cloud)
+  const url = options['endpoint'] ?? ownEndpointOf(service, cloud) ?? publicEndpointOf(service, region)
   return signed({ ...request, url, method: 'POST' }, { service, region, credentials })
 }
 

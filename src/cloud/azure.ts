@@ -1,9 +1,9 @@
 /** Discovers Azure network interfaces by tag or by scale set. */
 import { createHash, createPrivateKey, randomUUID, X509Certificate } from 'node:crypto'
-import { readFile } from 'node:fs/promises'
 import { SignJWT } from 'jose'
 import type { CloudSearch } from '../config/clouds.ts'
 import { jsonFrom, type CloudContext } from './ask.ts'
+import { readCredential } from './credential-file.ts'
 import type { FindAddresses } from './discover.ts'
 
 /** Azure omits an empty field, or sends null. */
@@ -53,11 +53,11 @@ function pathOf({ resource_group: group, vm_scale_set: set }: Options): string {
 /** Returns the access token of the configured application, or else that of the host. */
 async function accessToken(options: Options, endpoint: string, cloud: CloudContext): Promise<string> {
   const { environment } = cloud
-  const tenant = options['tenant_id'] ?? environment['ARM_TENANT_ID'] ?? environment['AZURE_TENANT_ID']
-  const client = options['client_id'] ?? environment['ARM_CLIENT_ID'] ?? environment['AZURE_CLIENT_ID']
+  const tenant = options['tenant_id'] || environment['ARM_TENANT_ID'] || environment['AZURE_TENANT_ID']
+  const client = options['client_id'] || environment['ARM_CLIENT_ID'] || environment['AZURE_CLIENT_ID']
   const authority = environment['AZURE_AUTHORITY_HOST'] ?? 'https://login.microsoftonline.com'
   const url = `${authority.replace(/\/$/, '')}/${encodeURIComponent(tenant ?? '')}/oauth2/v2.0/token`
-  const proof = tenant && client ? await proofOf(options, { client, url }, cloud) : undefined
+  const proof = await proofOf(options, { tenant, client, url }, cloud)
   const { access_token: token } =
     client && proof
       ? await jsonFrom<Grant>(cloud, {
@@ -81,24 +81,31 @@ interface Grant {
 }
 
 interface Application {
-  readonly client: string
+  readonly tenant: string | undefined
+  readonly client: string | undefined
   /** The token endpoint. */
   readonly url: string
 }
 
+/** Undefined only if no proof is configured. An unusable one is an error, because the host has a different identity. */
 async function proofOf(
   options: Options,
-  application: Application,
+  { tenant, client, url }: Application,
   { environment }: CloudContext,
 ): Promise<Readonly<Record<string, string>> | undefined> {
   const secret =
-    options['secret_access_key'] ?? environment['ARM_CLIENT_SECRET'] ?? environment['AZURE_CLIENT_SECRET']
+    options['secret_access_key'] || environment['ARM_CLIENT_SECRET'] || environment['AZURE_CLIENT_SECRET']
+  const { AZURE_CLIENT_CERTIFICATE_PATH: certificate, AZURE_FEDERATED_TOKEN_FILE: file = '' } = environment
+  if (!secret && !certificate && !file) return undefined
+  const given = secret
+    ? 'a secret'
+    : `AZURE_${certificate ? 'CLIENT_CERTIFICATE_PATH' : 'FEDERATED_TOKEN_FILE'}`
+  if (!tenant) throw new Error(`${given} is set; set tenant_id or AZURE_TENANT_ID too`)
+  if (!client) throw new Error(`${given} is set; set client_id or AZURE_CLIENT_ID too`)
   if (secret) return { client_secret: secret }
-  const { AZURE_CLIENT_CERTIFICATE_PATH: certificate, AZURE_FEDERATED_TOKEN_FILE: file } = environment
   const assertion = certificate
-    ? await assertionOf(application, certificate)
-    : file && (await readFile(file, 'utf8')).trim()
-  if (!assertion) return undefined
+    ? await assertionOf(client, url, certificate)
+    : await readCredential('the federated token', file)
   return {
     client_assertion_type: 'urn:ietf:params:oauth:client-assertion-type:jwt-bearer',
     client_assertion: assertion,
@@ -106,8 +113,8 @@ async function proofOf(
 }
 
 /** A JWT that is signed with the key of the application's certificate. */
-async function assertionOf({ client, url }: Application, file: string): Promise<string> {
-  const pem = await readFile(file, 'utf8')
+async function assertionOf(client: string, url: string, file: string): Promise<string> {
+  const pem = await readCredential('the certificate', file)
   if (!pem.includes('BEGIN CERTIFICATE') || !/BEGIN (?:RSA )?PRIVATE KEY/.test(pem)) {
     throw new Error(`${file}: expected a certificate and its unencrypted key, in the PEM format`)
   }
@@ -128,6 +135,7 @@ function ofHost(client: string | undefined, endpoint: string, cloud: CloudContex
   const wanted = { resource: `${endpoint}/`, ...(client && { client_id: client }) }
   // Container Apps and App Service have no metadata service.
   const { IDENTITY_ENDPOINT: own, IDENTITY_HEADER: secret } = cloud.environment
+  if (!own !== !secret) throw new Error('set both IDENTITY_ENDPOINT and IDENTITY_HEADER, or neither')
   if (own && secret) {
     const url = `${own}?${new URLSearchParams({ 'api-version': '2019-08-01', ...wanted })}`
     return jsonFrom<Grant>(cloud, { url, headers: { 'X-IDENTITY-HEADER': secret }, isDirect: true })

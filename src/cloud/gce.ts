@@ -1,9 +1,10 @@
 /** Discovers Google Compute Engine instances by network tag or label. */
-import { readFile } from 'node:fs/promises'
+import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { importPKCS8, SignJWT } from 'jose'
 import { compilePattern } from '../formats/pattern.ts'
 import { jsonFrom, textFrom, type CloudContext, type CloudRequest } from './ask.ts'
+import { readCredential } from './credential-file.ts'
 import type { FindAddresses } from './discover.ts'
 import { system } from '../system/system.ts'
 
@@ -94,19 +95,37 @@ async function accessToken(chosen: string | undefined, cloud: CloudContext): Pro
   return token
 }
 
+const requiredFields: Readonly<Record<string, readonly (keyof Account)[]>> = {
+  service_account: ['client_email', 'private_key'],
+  authorized_user: ['client_id', 'client_secret', 'refresh_token'],
+}
+
+/** Undefined only if there is no file. A broken one is an error, because the host's account is a different identity. */
 async function readAccount(
-  chosen: string | undefined,
+  option: string | undefined,
   { environment, home }: CloudContext,
 ): Promise<Account | undefined> {
-  const file = chosen ?? environment['GOOGLE_APPLICATION_CREDENTIALS']
-  if (file) return JSON.parse(await readFile(file, 'utf8')) as Account
+  const chosen = option ?? environment['GOOGLE_APPLICATION_CREDENTIALS']
   const folder =
-    environment['CLOUDSDK_CONFIG'] ?? join(system.files.configFolder(environment, home), 'gcloud')
-  const defaultCredentials = await readFile(
-    join(folder, 'application_default_credentials.json'),
-    'utf8',
-  ).catch(() => '')
-  return defaultCredentials === '' ? undefined : (JSON.parse(defaultCredentials) as Account)
+    environment['CLOUDSDK_CONFIG'] || join(system.files.configFolder(environment, home), 'gcloud')
+  const file = chosen || join(folder, 'application_default_credentials.json')
+  if (!chosen && !existsSync(file)) return undefined
+  const account = accountIn(await readCredential("Google's credentials", file))
+  if (!account) throw new Error(`${file} is not a JSON object; download it again`)
+  const { type = 'service_account' } = account
+  const missing = requiredFields[type]?.filter((name) => !account[name])
+  if (!missing) throw new Error(`${file} has the type ${type}, which is not supported; use a service account`)
+  if (missing.length > 0) throw new Error(`${file} lacks ${missing.join(', ')}; download it again`)
+  return account
+}
+
+function accountIn(text: string): Account | null {
+  try {
+    return JSON.parse(text) as Account | null
+  } catch {
+    // The parser's message quotes the text, which contains a key.
+    return null
+  }
 }
 
 async function exchange(account: Account, cloud: CloudContext): Promise<Grant> {
@@ -117,13 +136,15 @@ async function exchange(account: Account, cloud: CloudContext): Promise<Grant> {
 }
 
 async function grantOf(account: Account, url: string): Promise<Record<string, string>> {
-  const { type, client_email, private_key, client_id, client_secret, refresh_token } = account
-  if (type === 'authorized_user' && client_id && client_secret && refresh_token) {
+  const {
+    client_email = '',
+    private_key = '',
+    client_id = '',
+    client_secret = '',
+    refresh_token = '',
+  } = account
+  if (account.type === 'authorized_user')
     return { grant_type: 'refresh_token', client_id, client_secret, refresh_token }
-  }
-  if (!client_email || !private_key) {
-    throw new Error(`credentials of type ${type} are not supported; use service account credentials`)
-  }
   const assertion = await new SignJWT({ scope })
     .setProtectedHeader({ alg: 'RS256', typ: 'JWT' })
     .setIssuer(client_email)

@@ -155,7 +155,9 @@ test('the role of the host signs, but never in place of a chosen profile or half
   expect((await backUp({ ...none, AWS_PROFILE: 'prod' })).stderr).toContain(
     'the AWS profile "prod" is not in',
   )
-  expect((await backUp({ AWS_SECRET_ACCESS_KEY: '' })).stderr).toContain('half of the access key is missing')
+  expect((await backUp({ AWS_SECRET_ACCESS_KEY: '' })).stderr).toContain('the access key is incomplete')
+  for (const flag of ['-aws-access-key-id=a', '-aws-secret-access-key=s', '-aws-session-token=t'])
+    expect((await backUp(none, flag)).stderr).toContain('the access key is incomplete')
   expect(actions).toEqual([])
   expect(await backUp(none)).toMatchObject({ code: 0, stderr: '' })
   expect(requests.at(-1)?.headers.authorization).toContain('Credential=host/')
@@ -184,6 +186,7 @@ test.each([
   ['backups', 'eu-west-1', 'https://backups.s3.eu-west-1.amazonaws.com/'],
   ['backups.example.com', 'eu-west-1', 'https://s3.eu-west-1.amazonaws.com/backups.example.com/'],
   ['backups', 'cn-north-1', 'https://backups.s3.cn-north-1.amazonaws.com.cn/'],
+  ['backups', 'eusc-de-east-1', 'https://backups.s3.eusc-de-east-1.amazonaws.eu/'],
 ])('the bucket %s in %s is at %s', (name, region, url) => {
   expect(bucketUrl({ bucket: name, region, endpoint: undefined, pathStyle: false })).toBe(url)
 })

@@ -1,5 +1,7 @@
 import { createHash, createHmac } from 'node:crypto'
-import { expect, test } from 'vitest'
+import { mkdirSync } from 'node:fs'
+import { join } from 'node:path'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { MockCloud, type Asked } from './mock-cloud.ts'
 
 const host = '127.0.104.1'
@@ -32,6 +34,13 @@ const page = (items: readonly string[], nextToken = ''): string =>
 </DescribeInstancesResponse>`
 const refusal = (code: string, message: string): string =>
   `<?xml version="1.0"?><Response><Errors><Error><Code>${code}</Code><Message>${message}</Message></Error></Errors><RequestID>1</RequestID></Response>`
+
+const ofContainer = ({ authorization }: Asked['headers']): object => ({
+  AccessKeyId: `container-${authorization}`,
+  SecretAccessKey: 's',
+  Token: 't',
+  Expiration: '2100-01-01T00:00:00Z',
+})
 
 test('instances with the tag are found on all pages, with signed requests', async () => {
   const cloud = await MockCloud.start(host, ({ body }) =>
@@ -108,11 +117,11 @@ test('an instance uses its own region and role, and new credentials when those h
 
 test('credentials also come from the environment, a file, a container or a web identity', async () => {
   const cloud = await MockCloud.start(host, ({ path, body, headers }) => {
-    if (path === '/role') return { AccessKeyId: `container-${headers.authorization}`, SecretAccessKey: 's' }
+    if (path === '/role') return ofContainer(headers)
     if (body.includes('AssumeRoleWithWebIdentity')) {
       const id = new URLSearchParams(body).get('WebIdentityToken')
       return `<AssumeRoleWithWebIdentityResponse><AssumeRoleWithWebIdentityResult><Credentials>
-        <AccessKeyId>web-${id}</AccessKeyId><SecretAccessKey>s</SecretAccessKey><SessionToken>t</SessionToken>
+        <AccessKeyId>web-${id}</AccessKeyId><SecretAccessKey>s</SecretAccessKey><SessionToken>t</SessionToken><Expiration>2100-01-01T00:00:00Z</Expiration>
         </Credentials></AssumeRoleWithWebIdentityResult></AssumeRoleWithWebIdentityResponse>`
     }
     return page([instance('<privateIpAddress>10.0.0.1</privateIpAddress>')])
@@ -189,7 +198,7 @@ test('tasks of ECS are found in all clusters, a hundred at a time', async () => 
 
 const issued = (action: string, id: string): string =>
   `<${action}Response><${action}Result><Credentials><AccessKeyId>${id}</AccessKeyId>
-  <SecretAccessKey>s</SecretAccessKey><SessionToken>t</SessionToken></Credentials></${action}Result></${action}Response>`
+  <SecretAccessKey>s</SecretAccessKey><SessionToken>t</SessionToken><Expiration>2100-01-01T00:00:00Z</Expiration></Credentials></${action}Result></${action}Response>`
 
 /** EC2, STS and the metadata service. `use` resolves with the access key that signed the search, or with the failure. */
 async function account(token: () => string | object | undefined = () => 'session') {
@@ -197,15 +206,25 @@ async function account(token: () => string | object | undefined = () => 'session
     if (path === '/latest/api/token') return token()
     if (path.endsWith('/security-credentials/')) return 'role'
     if (path.endsWith('/security-credentials/role')) return { AccessKeyId: 'host', SecretAccessKey: 's' }
-    if (path === '/role') return { AccessKeyId: `container-${headers.authorization}`, SecretAccessKey: 's' }
+    if (path === '/role') return ofContainer(headers)
+    if (path === '/federation/credentials') {
+      const accessKeyId = `signed-on-${String(headers['x-amz-sso_bearer_token'])}`
+      return { roleCredentials: { accessKeyId, secretAccessKey: 's', sessionToken: 't', expiration: 4e12 } }
+    }
+    if (path === '/token') return { accessToken: `new-${JSON.parse(body).refreshToken}`, expiresIn: 3_600 }
     const { Action = '', RoleArn, WebIdentityToken } = Object.fromEntries(new URLSearchParams(body))
     if (Action.startsWith('AssumeRole'))
       return issued(Action, `${RoleArn}-of-${WebIdentityToken ?? signerOf(headers)}`)
     return page([instance('<privateIpAddress>10.0.0.1</privateIpAddress>')])
   })
-  const use = async (environment: Record<string, string> = {}): Promise<string | undefined> => {
+  // The SDK looks for the sessions and the endpoints of single sign-on in the environment of the process.
+  vi.stubEnv('HOME', cloud.folder)
+  vi.stubEnv('AWS_ENDPOINT_URL', cloud.origin)
+  vi.stubEnv('AWS_EC2_METADATA_SERVICE_ENDPOINT', cloud.origin)
+  onTestFinished(() => void vi.unstubAllEnvs())
+  const use = async (environment: Record<string, string> = {}, options = ''): Promise<string | undefined> => {
     const endpoints = { AWS_EC2_METADATA_SERVICE_ENDPOINT: cloud.origin, AWS_ENDPOINT_URL_STS: cloud.origin }
-    const { failures } = await cloud.find(`${search} region=r endpoint=${cloud.origin}`, {
+    const { failures } = await cloud.find(`${search} region=r endpoint=${cloud.origin} ${options}`, {
       ...endpoints,
       ...environment,
     })
@@ -235,7 +254,7 @@ test("the file with a container's token has priority over the variable", async (
   const environment = {
     AWS_CONTAINER_CREDENTIALS_FULL_URI: `${cloud.origin}/role`,
     AWS_CONTAINER_AUTHORIZATION_TOKEN: 'variable',
-    AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE: cloud.write('token', 'file'),
+    AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE: cloud.write('token', 'file\n'),
   }
   expect(await use(environment)).toBe('container-file')
 })
@@ -270,10 +289,26 @@ web_identity_token_file = ${jwt}
 region = r
 [profile half]
 aws_access_key_id = a
+credential_process = exit 1
 [profile sso]
-sso_session = a
+sso_session = work
+sso_account_id = 1
+sso_role_name = joiner
+[sso-session work]
+sso_region = r
+sso_start_url = https://work.example
+[profile upper]
+AWS_ACCESS_KEY_ID = upper
+AWS_SECRET_ACCESS_KEY = s
+[profile after-process]
+role_arn = f
+source_profile = variables
+[profile variables]
+credential_process = echo "{\\"AccessKeyId\\":\\"$NODE_OPTIONS\\",\\"SecretAccessKey\\":\\"s\\"}"
+[profile orphan]
+source_profile = plain
 [profile failing]
-credential_process = echo expired >&2; exit 3
+credential_process = echo expired >&2 && exit 3
 [profile loop]
 role_arn = a
 source_profile = loop
@@ -291,14 +326,106 @@ test.each([
   ['on-host', /^d-of-host$/],
   ['web', /^e-of-jwt$/],
   ['region', /^host$/],
-  ['missing', /profile "missing" is not in /],
-  ['half', /needs both aws_access_key_id and/],
-  ['sso', /needs a login/],
-  ['failing', /"failing" failed \(3\) expired/],
-  ['loop', /is its own source_profile/],
-  ['no-source', /has role_arn, but no credentials/],
+  ['upper', /^upper$/],
 ])('the profile "%s" leads to %s', async (AWS_PROFILE, outcome) => {
   const { cloud, use } = await account()
   const AWS_CONFIG_FILE = cloud.write('config', config(cloud.write('jwt', 'jwt')))
   expect(await use({ AWS_PROFILE, AWS_CONFIG_FILE })).toMatch(outcome)
+})
+
+test('keys come before a web identity, and that before a profile and the container', async () => {
+  const { cloud, use } = await account()
+  const container = {
+    AWS_CONTAINER_CREDENTIALS_FULL_URI: `${cloud.origin}/role`,
+    AWS_CONTAINER_AUTHORIZATION_TOKEN: 't',
+  }
+  const profile = { ...container, AWS_PROFILE: 'plain', AWS_CONFIG_FILE: cloud.write('config', config('')) }
+  const web = { ...profile, AWS_ROLE_ARN: 'a', AWS_WEB_IDENTITY_TOKEN_FILE: cloud.write('jwt', 'jwt') }
+  const all = { ...web, AWS_ACCESS_KEY_ID: 'variable', AWS_SECRET_ACCESS_KEY: 's' }
+  const signers = [await use(all, 'access_key_id=option secret_access_key=s')]
+  for (const environment of [all, web, profile, container, {}]) signers.push(await use(environment))
+  expect(signers).toEqual(['option', 'variable', 'a-of-jwt', 'plain', 'container-t', 'host'])
+})
+
+test("credential_process gets the application's variables, also as the source of a role", async () => {
+  const { cloud, use } = await account()
+  const profile = { AWS_PROFILE: 'after-process', AWS_CONFIG_FILE: cloud.write('config', config('')) }
+  expect(await use({ ...profile, PROCONSUL_KEPT_NODE_OPTIONS: 'kept' })).toBe('f-of-kept')
+})
+
+test.each([
+  ['2100-01-01T00:00:00Z', 'signed-on-stored'],
+  ['2000-01-01T00:00:00Z', 'signed-on-new-refresh'],
+])('a single sign-on that lasts until %s leads to %s', async (expiresAt, signer) => {
+  const { cloud, use } = await account()
+  const session = {
+    accessToken: 'stored',
+    expiresAt,
+    clientId: 'c',
+    clientSecret: 's',
+    refreshToken: 'refresh',
+  }
+  mkdirSync(join(cloud.folder, '.aws/sso/cache'), { recursive: true })
+  cloud.write(
+    `.aws/sso/cache/${createHash('sha1').update('work').digest('hex')}.json`,
+    JSON.stringify(session),
+  )
+  cloud.write('.aws/config', config(''))
+  expect(await use({ AWS_PROFILE: 'sso' })).toBe(signer)
+})
+
+test('a refusal of STS is reported with its reason', async () => {
+  const { cloud, use } = await account()
+  cloud.answer = () => ({ status: 403, body: refusal('AccessDenied', 'Not authorized.') })
+  expect(await use({ AWS_PROFILE: 'role', AWS_CONFIG_FILE: cloud.write('config', config('')) })).toBe(
+    `aws: ${cloud.origin}/ returned status 403: AccessDenied: Not authorized.`,
+  )
+})
+
+test("a container's token is not sent in plain text to an address that the SDK does not know as local", async () => {
+  const { cloud, use } = await account()
+  // The mock itself, in a notation that does not count as loopback.
+  const url = `http://[::ffff:${host}]:${new URL(cloud.origin).port}/role`
+  const failure = await use({
+    AWS_CONTAINER_CREDENTIALS_FULL_URI: url,
+    AWS_CONTAINER_AUTHORIZATION_TOKEN: 't',
+  })
+  expect(failure).toMatch(/AWS_CONTAINER_CREDENTIALS_FULL_URI.*must either be HTTPS/)
+  expect(cloud.asked).toEqual([])
+})
+
+test.each<[string | Record<string, string>, string]>([
+  ['access_key_id=a', 'access_key_id is set; set secret_access_key too'],
+  ['secret_access_key=s', 'secret_access_key is set; set access_key_id too'],
+  ['session_token=t', 'session_token is set; set access_key_id and secret_access_key too'],
+  [{ AWS_ACCESS_KEY_ID: 'a' }, 'AWS_ACCESS_KEY_ID is set; set AWS_SECRET_ACCESS_KEY too'],
+  [{ AWS_SECRET_ACCESS_KEY: 's' }, 'AWS_SECRET_ACCESS_KEY is set; set AWS_ACCESS_KEY_ID too'],
+  [{ AWS_ROLE_ARN: 'a' }, 'AWS_ROLE_ARN is set; set AWS_WEB_IDENTITY_TOKEN_FILE too'],
+  [{ AWS_WEB_IDENTITY_TOKEN_FILE: '/nonexistent' }, 'is set; set AWS_ROLE_ARN too'],
+  [
+    { AWS_WEB_IDENTITY_TOKEN_FILE: '/nonexistent', AWS_ROLE_ARN: 'a' },
+    'token from /nonexistent (ENOENT); check',
+  ],
+  [{ AWS_SHARED_CREDENTIALS_FILE: '/nonexistent' }, 'cannot read /nonexistent (ENOENT); check'],
+  [
+    { AWS_PROFILE: 'region', AWS_CONTAINER_AUTHORIZATION_TOKEN: 't' },
+    'set AWS_CONTAINER_CREDENTIALS_FULL_URI too',
+  ],
+  [{ AWS_PROFILE: 'plian' }, 'the AWS profile "plian" is not in '],
+  [
+    { AWS_PROFILE: 'half' },
+    'aws_access_key_id is set in the AWS profile "half"; set aws_secret_access_key too',
+  ],
+  [{ AWS_PROFILE: 'sso' }, 'aws sso login'],
+  [{ AWS_PROFILE: 'failing' }, '"failing" failed (3) expired'],
+  [{ AWS_PROFILE: 'loop' }, 'is its own source_profile; give it keys'],
+  [{ AWS_PROFILE: 'no-source' }, 'has role_arn, but no credentials; set source_profile'],
+  [{ AWS_PROFILE: 'orphan' }, 'has source_profile; set role_arn too'],
+  [{ AWS_PROFILE: 'on-host', AWS_EC2_METADATA_DISABLED: 'true' }, 'AWS_EC2_METADATA_DISABLED is set'],
+])('%j is an error, and never selects the next identity', async (broken, error) => {
+  const { cloud, use } = await account()
+  const usable = { AWS_CONFIG_FILE: cloud.write('config', config('')) }
+  const outcome = typeof broken === 'string' ? use(usable, broken) : use({ ...usable, ...broken })
+  expect(await outcome).toContain(error)
+  expect(cloud.asked).toEqual([])
 })

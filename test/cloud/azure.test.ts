@@ -1,5 +1,6 @@
 import { execFileSync } from 'node:child_process'
 import { X509Certificate } from 'node:crypto'
+import { devNull } from 'node:os'
 import { jwtVerify } from 'jose'
 import { expect, test } from 'vitest'
 import { MockCloud } from './mock-cloud.ts'
@@ -108,4 +109,30 @@ test('an application proves its identity with its certificate', async () => {
   const { protectedHeader } = await jwtVerify(assertion, publicKey, claims)
   expect(protectedHeader.x5t).toBe(Buffer.from(fingerprint.replaceAll(':', ''), 'hex').toString('base64url'))
   expect((await find('binary')).failures[0]).toContain('in the PEM format')
+})
+
+test.each<[string, Record<string, string>, string]>([
+  ['client_id=c secret_access_key=s', {}, 'a secret is set; set tenant_id or AZURE_TENANT_ID too'],
+  ['tenant_id=t', { AZURE_CLIENT_SECRET: 's' }, 'a secret is set; set client_id or AZURE_CLIENT_ID too'],
+  ['', { ARM_CLIENT_SECRET: '', AZURE_CLIENT_SECRET: 's' }, 'a secret is set; set tenant_id'],
+  [
+    '',
+    { AZURE_CLIENT_CERTIFICATE_PATH: '/nonexistent' },
+    'AZURE_CLIENT_CERTIFICATE_PATH is set; set tenant_id',
+  ],
+  [
+    'tenant_id=t',
+    { AZURE_FEDERATED_TOKEN_FILE: '/nonexistent' },
+    'AZURE_FEDERATED_TOKEN_FILE is set; set client_id',
+  ],
+  ['tenant_id=t client_id=c', { AZURE_FEDERATED_TOKEN_FILE: devNull }, '(it is empty); check that file'],
+  ['', { IDENTITY_HEADER: 'h' }, 'set both IDENTITY_ENDPOINT and IDENTITY_HEADER'],
+])('"%s" with %j is an error, and never selects the identity of the host', async (options, broken, error) => {
+  const cloud = await MockCloud.start(host, () => ({ access_token: 'of-host' }))
+  const { failures } = await cloud.find(
+    `provider=azure subscription_id=s tag_name=a tag_value=b endpoint=${cloud.origin} ${options}`,
+    { AZURE_AUTHORITY_HOST: cloud.origin, AZURE_POD_IDENTITY_AUTHORITY_HOST: cloud.origin, ...broken },
+  )
+  expect(failures).toEqual([expect.stringContaining(error)])
+  expect(cloud.asked).toEqual([])
 })

@@ -105,3 +105,26 @@ test.each([
   expect(found.addresses).toEqual(addresses)
   expect(cloud.asked.slice(1).map(({ query }) => query.get('filter'))).toEqual(filters)
 })
+
+test.each([
+  ['', '(it is empty); check that file'],
+  ['null', 'is not a JSON object; download it again'],
+  ['{"private_key": hush}', 'is not a JSON object; download it again'],
+  ['{"type": "service_account", "client_email": "a"}', 'lacks private_key; download it again'],
+  ['{"type": "authorized_user", "client_id": "a"}', 'lacks client_secret, refresh_token; download it again'],
+  ['{"type": "external_account"}', 'has the type external_account, which is not supported; use'],
+])('the credentials %j are an error, and never select the account of the host', async (content, error) => {
+  const cloud = await MockCloud.start(host, () => ({ access_token: 'of-host' }))
+  const file = cloud.write('application_default_credentials.json', content)
+  for (const place of [{ CLOUDSDK_CONFIG: cloud.folder }, { GOOGLE_APPLICATION_CREDENTIALS: file }]) {
+    const { failures } = await cloud.find(
+      `provider=gce project_name=a tag_value=a endpoint=${cloud.origin}`,
+      {
+        GCE_METADATA_HOST: new URL(cloud.origin).host,
+        ...place,
+      },
+    )
+    expect(failures).toEqual([expect.stringContaining(`${file} ${error}`)])
+  }
+  expect(cloud.asked).toEqual([])
+})

@@ -52,3 +52,37 @@ test('an agent joins instances with a tag, whatever else is in the list', async 
   const self = await client.api.request('GET', '/v1/agent/self')
   expect(client.output + self.body.toString()).not.toContain('hush')
 })
+
+test("the program assumes a role with a container's credentials, and reaches STS through the proxy", async () => {
+  const temporary = { SecretAccessKey: 's', Token: 't', Expiration: '2100-01-01T00:00:00Z' }
+  const role = `<AccessKeyId>assumed</AccessKeyId><SecretAccessKey>s</SecretAccessKey><SessionToken>t</SessionToken>`
+  const cloud = await MockCloud.start(`${net}.20`, ({ path }) =>
+    path === '/container'
+      ? { AccessKeyId: 'container', ...temporary }
+      : `<AssumeRoleResponse><AssumeRoleResult><Credentials>${role}</Credentials></AssumeRoleResult></AssumeRoleResponse>`,
+  )
+  const environment = {
+    HOME: cloud.folder,
+    AWS_CONFIG_FILE: cloud.write('config', '[default]\nrole_arn = a\ncredential_source = EcsContainer'),
+    AWS_CONTAINER_CREDENTIALS_FULL_URI: `${cloud.origin}/container`,
+    AWS_EC2_METADATA_SERVICE_ENDPOINT: cloud.origin,
+    // Loopback, in a form that is not exempt from proxies. Nothing listens on this port.
+    AWS_ENDPOINT_URL_STS: `http://[::ffff:${net}.20]:1`,
+    HTTP_PROXY: cloud.origin,
+    http_proxy: cloud.origin,
+  }
+  for (const [name, value] of Object.entries(environment)) vi.stubEnv(name, value)
+  const agent = new AgentProcess(`${net}.21`, 'client-2', [
+    `-data-dir=${join(cloud.folder, 'data')}`,
+    `-retry-join=provider=aws tag_key=role tag_value=consul region=r endpoint=${cloud.origin}`,
+  ])
+  onTestFinished(async () => {
+    await agent.kill()
+    for (const name of Object.keys(environment)) vi.stubEnv(name, undefined)
+  })
+  onTestFailed(() => console.log(agent.output))
+  await agent.start()
+  await eventually('the agent has searched', () => cloud.asked.length >= 3)
+  const signers = cloud.asked.map(({ headers }) => /Credential=(\w+)/.exec(headers.authorization ?? '')?.[1])
+  expect(signers.slice(0, 3)).toEqual([undefined, 'container', 'assumed'])
+})

@@ -128,12 +128,12 @@ export async function storeOf(
 function keysOf(flags: FlagValues<typeof storeFlags>, environment: Environment): Environment {
   const id = flags['aws-access-key-id'] || environment['AWS_ACCESS_KEY_ID']
   const secret = flags['aws-secret-access-key'] || environment['AWS_SECRET_ACCESS_KEY']
-  if (!id !== !secret) {
+  const token = flags['aws-session-token'] || environment['AWS_SESSION_TOKEN']
+  if ((id || secret || token) && !(id && secret)) {
     throw new CliError(
-      '-aws-s3-bucket: half of the access key is missing; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY',
+      '-aws-s3-bucket: the access key is incomplete; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY',
     )
   }
-  const token = flags['aws-session-token'] || environment['AWS_SESSION_TOKEN']
   return { access_key_id: id, secret_access_key: secret, session_token: token }
 }
 
