@@ -20,13 +20,14 @@ import { declarations } from './api/declarations.ts'
 import { endpoints, routes as routeTable, topics } from './api/endpoints.ts'
 import { openApi } from './api/openapi.ts'
 import { overviewParts, pageOf } from './api/pages.ts'
+import { limitTables } from './limits.ts'
 import { code, table } from './markdown.ts'
 import { remedies } from './remedies.ts'
 import { settingSections } from './settings-table.ts'
 
 /** Pages with generated parts. */
-export const pages = ['cli', 'conditions', 'configuration', 'endpoints', 'errors', 'metrics'].map((name) =>
-  join(import.meta.dirname, `../docs/${name}.md`),
+export const pages = ['cli', 'conditions', 'configuration', 'endpoints', 'errors', 'limits', 'metrics'].map(
+  (name) => join(import.meta.dirname, `../docs/${name}.md`),
 )
 
 /** Files that are generated as a whole, by their paths in the repository. */
@@ -64,6 +65,7 @@ const generated: Readonly<Record<string, string>> = {
   'internal endpoints': listUndescribed(),
   errors: listErrors(),
   conditions: listConditions(),
+  ...limitTables,
   metrics: listMetrics(),
   'backup metrics': table(
     ['Name', 'Kind', 'Meaning'],
@@ -109,7 +111,7 @@ function indexOfCommands(): string {
   return table(['Command', 'Purpose or subcommands'], rows)
 }
 
-function describe(name: string, { purpose, usage, examples, flags }: Help): string {
+function describe(name: string, { purpose, usage, examples, exitCodes, flags }: Help): string {
   const call = (rest: string): string => `proconsul ${name} ${rest}`.trimEnd()
   const shown = examples.map(([task, line]) => `\n# ${task}\n${call(line)}`)
   const own = Object.values(flags)
@@ -121,6 +123,7 @@ function describe(name: string, { purpose, usage, examples, flags }: Help): stri
     purpose,
     ['```', call(usage), ...shown, '```'].join('\n'),
     ...own.map(flagTable),
+    ...(exitCodes ? [table(['Exit code', 'Meaning'], Object.entries(exitCodes))] : []),
     ...(name === 'agent'
       ? ['All other flags are listed with [the settings](configuration.md#settings).']
       : []),
@@ -137,10 +140,10 @@ function withoutCommonFlags(flags: FlagTable): FlagTable {
 }
 
 function listSettings(): string {
-  const head = ['Key in a file', 'Flag', 'Default', 'Example', 'Meaning']
+  const head = ['Key in a file', 'Flag', 'Default', 'Range', 'Example', 'Meaning']
   const tables = [...settingSections(schema)].map(([title, found]) => {
-    const rows = found.map(({ key, flag, value, example, default: standard, meaning }) => {
-      return [code(key), flag ? flagName(flag, value) : '', standard, code(example), meaning]
+    const rows = found.map(({ key, flag, value, example, default: standard, range, meaning }) => {
+      return [code(key), flag ? flagName(flag, value) : '', standard, range, code(example), meaning]
     })
     return `### ${title}\n\n${table(head, rows)}`
   })

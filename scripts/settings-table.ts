@@ -41,6 +41,8 @@ export interface SettingRow {
   readonly value: string | undefined
   readonly example: string
   readonly default: string
+  /** Empty without bounds. */
+  readonly range: string
   readonly meaning: string
 }
 
@@ -76,8 +78,14 @@ function rowOf(setting: Setting): SettingRow {
     value,
     example,
     default: standard,
+    range: rangeOf(setting),
     meaning: [help, ...marks].filter(Boolean).join('; '),
   }
+}
+
+function rangeOf({ entry: { min, max } }: Setting): string {
+  if (max === undefined) return min === undefined ? '' : `≥ ${min}`
+  return min === undefined ? `≤ ${max}` : `${min}–${max}`
 }
 
 /** As it stands in a file: `a.b` in a section of its own. */

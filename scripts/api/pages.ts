@@ -1,4 +1,5 @@
 /** The description as pages of the manual. */
+import type { RetryPolicy } from '../../src/ports/route.ts'
 import { anchorOf } from '../anchor.ts'
 import { code, table } from '../markdown.ts'
 import {
@@ -57,6 +58,13 @@ function fieldTable(title: string, fields: readonly Field[]): string {
   return rows.length > 0 ? table([title, 'Type', 'Meaning'], rows) : ''
 }
 
+const retries: Readonly<Record<RetryPolicy, string>> = {
+  stamped: 'yes, and takes effect at most once',
+  always: 'yes, since repeating it is harmless',
+  'after-loss': 'after a lost connection, and may run twice',
+  never: 'no',
+}
+
 function factsOf({ permission, shared, route }: Endpoint): string {
   const options = Object.entries({
     dc: '`dc`',
@@ -69,6 +77,9 @@ function factsOf({ permission, shared, route }: Endpoint): string {
   return [
     `- Permission: ${permission}`,
     ...(options.length > 0 ? [`- [Supports](../endpoints.md#shared-parameters): ${options.join(', ')}`] : []),
+    ...(route.isWrite && route.answeredBy !== 'this-agent'
+      ? [`- [Retried](../failover.md#retried-writes): ${retries[route.retry ?? 'never']}`]
+      : []),
     ...(route.exposes ? ['- Only in Proconsul'] : []),
   ].join('\n')
 }

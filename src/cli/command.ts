@@ -10,6 +10,8 @@ export interface Help {
   /** Follows the name of the command. Words in capitals stand for arguments. */
   readonly usage: string
   readonly examples: readonly (readonly [task: string, line: string])[]
+  /** The meaning of each, unless it is the usual one: 0 for success, and 1 for a failure. */
+  readonly exitCodes?: Readonly<Record<number, string>> | undefined
   /** Flags, grouped by their heading in the help. */
   readonly flags: Readonly<Record<string, FlagTable>>
 }
@@ -46,7 +48,7 @@ export interface AgentCommand<F extends FlagTable> extends Omit<Help, 'flags'> {
 
 /** A command that sends requests to a running agent. */
 export function agentCommand<F extends FlagTable>(definition: AgentCommand<F>): Command {
-  const { purpose, usage, examples, flags, errorPrefix, isAnonymous = false } = definition
+  const { purpose, usage, examples, exitCodes, flags, errorPrefix, isAnonymous = false } = definition
   const ownFlags = Object.keys(flags).length > 0 ? { 'Flags of this command': flags } : {}
   const takesArguments = /(?:^|[ [])[A-Z]/.test(usage)
   return {
@@ -54,6 +56,7 @@ export function agentCommand<F extends FlagTable>(definition: AgentCommand<F>): 
       purpose,
       usage,
       examples,
+      exitCodes,
       flags: { ...ownFlags, 'Flags for connecting to an agent': reachFlags },
     },
     async run(argv, cli) {

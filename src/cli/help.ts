@@ -4,14 +4,18 @@ import type { Help } from './command.ts'
 const width = 80
 
 /** The help of a command. `name` is the full command line, including the program. */
-export function renderHelp(name: string, { purpose, usage, examples, flags }: Help): string {
+export function renderHelp(name: string, { purpose, usage, examples, exitCodes, flags }: Help): string {
   const blocks = [wrap(purpose, width).join('\n'), wrapCommand(`Usage: ${name} ${usage}`.trimEnd(), 7, '')]
   for (const [task, line] of examples) {
     blocks.push(`  ${task}:\n${wrapCommand(`    $ ${name} ${line}`.trimEnd(), 8, ' \\')}`)
   }
+  if (exitCodes) blocks.push(`Exit codes:\n${Object.entries(exitCodes).map(renderExitCode).join('\n')}`)
   for (const [heading, table] of Object.entries(flags)) blocks.push(`${heading}:\n${renderFlags(table)}`)
   return `${blocks.join('\n\n')}\n`
 }
+
+const renderExitCode = ([code, meaning]: readonly [string, string]): string =>
+  `  ${code}  ${wrap(meaning, width - 5).join('\n     ')}`
 
 function renderFlags(table: FlagTable): string {
   const indent = 28

@@ -9,7 +9,7 @@ const raftMultiplier = setting('performance.raft_multiplier', {
   max: 10,
   flag: 'raft-multiplier',
   value: 'FACTOR',
-  help: 'Multiplies the Raft election timeouts, 1 to 10',
+  help: 'Multiplies the Raft election timeouts',
   example: '3',
 })
 

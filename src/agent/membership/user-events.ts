@@ -18,7 +18,7 @@ const newLeader = 'consul:new-leader'
 const newStateNote = ' (new state)'
 /** The only version of the event format. */
 const version = 1
-const retainedMax = 256
+export const retainedMax = 256
 /** Event that requests running a command. It is not delivered to followers of events. */
 const remoteExecution = '_rexec'
 

@@ -46,7 +46,7 @@ export const hasCaughtUp = ({ knownLeader, lastContactMs }: ReturnType<Registry[
 const releasedAtOnce = 64
 
 /** Each takes about 20 KB including its connection. */
-const defaultWaitingMax = 50_000
+export const defaultWaitingMax = 50_000
 
 export class BlockingQueries {
   /** Number of waiting queries. */

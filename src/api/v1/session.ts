@@ -152,7 +152,7 @@ function behaviorOf({ behavior }: SessionBody): SessionData['behavior'] {
   throw refusal(`Invalid Behavior setting '${behavior}'`)
 }
 
-const ttlMsMax = 86_400_000
+export const ttlMsMax = 86_400_000
 
 /** Patroni, for example, checks the beginning of this message and then requests a longer TTL. */
 function refuseTtl(ttl: string, ttlMsMin: number): void {

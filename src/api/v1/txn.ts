@@ -25,7 +25,7 @@ import { readTransaction, type TransactionBody } from './txn-body.ts'
 import type { Receipt } from '../../ports/stamp.ts'
 import type { CommandResult } from '../../state/commands/command.ts'
 
-const operationsMax = 128
+export const operationsMax = 128
 
 /** The body also decides which server handles the request, so it is decoded once for both. */
 const bodies = new WeakMap<Buffer, TransactionBody>()

@@ -22,6 +22,7 @@ export const agent: Command = {
   help: {
     purpose: 'Runs an agent. Every host needs one; three or five of them run as servers.',
     usage: '[flags]',
+    exitCodes: { 0: 'The agent has left the cluster', 1: 'It failed, or stopped without leaving' },
     examples: [
       ['Try Proconsul, with all data in memory', '-dev'],
       ['Run the only server of a small cluster', '-server -bootstrap -data-dir=data'],

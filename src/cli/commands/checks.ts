@@ -2,8 +2,9 @@ import { agentCommand } from '../command.ts'
 import { CliError } from '../cli-error.ts'
 
 export const checksRun = agentCommand({
-  purpose: 'Runs a health check of the agent now and prints the result; exits with 2 unless it passes.',
+  purpose: 'Runs a health check of the agent now and prints the result.',
   usage: '[flags] CHECK-ID',
+  exitCodes: { 2: 'The check does not pass' },
   examples: [['Run the check of the instance web-1', 'service:web-1']],
   flags: {},
   errorPrefix: 'Error running check',

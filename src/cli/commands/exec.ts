@@ -16,6 +16,7 @@ export const exec = agentCommand({
   purpose:
     'Runs a command on all hosts, or on some. Their agents must allow it with disable_remote_exec = false.',
   usage: '[flags] COMMAND [ARGUMENTS] | -',
+  exitCodes: { 2: 'The command failed or did not finish on some host' },
   examples: [
     ['Print the uptime of each host', 'uptime'],
     ['Run a command only on hosts with the service web', "-service='^web$' systemctl reload nginx"],

@@ -9,7 +9,7 @@ import {
   type RecordedChange,
 } from '../../key-plan/revert.ts'
 import type { AgentApi } from '../agent-api.ts'
-import { exit, keyCommand, prefixOf, refusal } from '../kv/report.ts'
+import { exitsOfWrites, exit, keyCommand, prefixOf, refusal } from '../kv/report.ts'
 import { listChanges, listKeys } from '../kv/requests.ts'
 import { showEdits, showFlags, summaryOf } from '../kv/show-edits.ts'
 import { listed, needsSplit, write, writeFlags } from '../kv/write.ts'
@@ -18,6 +18,7 @@ import { expectNamedNamespace, inNamespace } from '../namespaces.ts'
 export const kvRevert = keyCommand({
   purpose: 'Undoes changes that kv changes lists, unless their keys were changed again.',
   usage: '[flags] PREFIX CHANGE...',
+  exitCodes: exitsOfWrites,
   argumentCount: [2, Infinity],
   examples: [
     ['See what the undo would do', '-dry-run -show-values config/shop 9041'],

@@ -6,9 +6,9 @@ import { listKeys } from '../kv/requests.ts'
 import { earlierValues } from '../kv/versions.ts'
 
 export const kvSearch = keyCommand({
-  purpose:
-    'Prints the keys and line numbers where values contain a text, and exits with 2 if there are none.',
+  purpose: 'Prints the keys and line numbers where values contain a text.',
   usage: '[flags] TEXT [PREFIX]',
+  exitCodes: { [exit.noMatch]: 'No value contains the text' },
   argumentCount: [1, 2],
   examples: [
     ['Find who still uses a database', '-show-values db-old.internal config'],

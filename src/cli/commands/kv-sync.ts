@@ -1,13 +1,14 @@
 import { batches } from '../../key-plan/batches.ts'
-import { exit, keyCommand, prefixOf, refusal } from '../kv/report.ts'
+import { exitsOfWrites, exit, keyCommand, prefixOf, refusal } from '../kv/report.ts'
 import { review, reviewFlags } from '../kv/review.ts'
 import { kindOf } from '../kv/source.ts'
 import { checkHealth, verificationOf, verifyFlags, writeAndVerify } from '../kv/verify.ts'
 import { needsSplit, write, writeFlags } from '../kv/write.ts'
 
 export const kvDiff = keyCommand({
-  purpose: 'Prints what kv sync would do, and exits with 2 if anything differs.',
+  purpose: 'Prints what kv sync would do.',
   usage: '[flags] SOURCE PREFIX',
+  exitCodes: { [exit.differs]: 'Something differs' },
   argumentCount: [2, 2],
   examples: [
     ['Compare a directory with its keys, line by line', '-prune -show-values ./shop config/shop'],
@@ -26,6 +27,7 @@ export const kvDiff = keyCommand({
 export const kvSync = keyCommand({
   purpose: 'Makes the keys below a prefix equal to a directory, an export (@FILE or -), or kv:PREFIX.',
   usage: '[flags] SOURCE PREFIX',
+  exitCodes: { ...exitsOfWrites, [exit.rolledBack]: 'Verification failed, and the change was rolled back' },
   argumentCount: [2, 2],
   examples: [
     ['Apply a directory, and delete the keys that it lacks', '-prune ./shop config/shop'],

@@ -26,6 +26,10 @@ const pollMs = 50
 export const lock = agentCommand({
   purpose: 'Runs a program while holding a lock, and terminates it if the lock is lost.',
   usage: '[flags] PREFIX PROGRAM [ARGUMENTS]',
+  exitCodes: {
+    1: 'The command failed, was cancelled, or lost the lock',
+    2: 'With -child-exit-code: the program failed',
+  },
   examples: [
     ['Run a job on only one host at a time', 'jobs/backup ./backup.sh'],
     ['Allow three hosts at a time', '-n=3 jobs/import ./import.sh'],

@@ -12,9 +12,10 @@ const statuses = ['none', 'alive', 'leaving', 'left', 'failed']
 export const members = agentCommand({
   purpose: 'Lists the members of the cluster as this agent sees them.',
   usage: '[flags]',
+  exitCodes: { 2: 'No member matches' },
   examples: [
     ['List all members', ''],
-    ['List members that failed or left (exit code 2 if there are none)', "-status='failed|left'"],
+    ['List members that failed or left', "-status='failed|left'"],
   ],
   flags: {
     detailed: { kind: 'boolean', help: 'Print all tags' },

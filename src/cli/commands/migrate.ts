@@ -62,6 +62,10 @@ export const migrate: Command = {
     purpose:
       'Moves a Consul cluster to this one. Without -copy, only reports what will move and what will be different.',
     usage: '[flags] CONSUL_ADDRESS...',
+    exitCodes: {
+      1: 'The command failed, or records are missing after the copy',
+      2: 'The report has a blocker',
+    },
     examples: [
       ['Inspect a Consul cluster without changing anything', 'http://10.0.0.1:8500'],
       [

@@ -43,9 +43,9 @@ export const notificationsList = agentCommand({
 })
 
 export const notificationsTest = agentCommand({
-  purpose:
-    'Makes the leader send a test message, and prints the response. Exits with 2 if a receiver does not accept it.',
+  purpose: 'Makes the leader send a test message, and prints the response.',
   usage: '[flags] [WATCH]',
+  exitCodes: { 2: 'A receiver has not accepted the message' },
   examples: [
     ['Test the receivers of all watches', ''],
     ['Try one', 'on-call'],

@@ -18,6 +18,12 @@ export const exit = {
   unsettled: 5,
 } as const
 
+export const exitsOfWrites: Readonly<Record<number, string>> = {
+  [exit.failed]: 'The command failed, and wrote nothing',
+  [exit.conflict]: 'A key or the plan has changed, and nothing was written',
+  [exit.unsettled]: 'The change is partial, unverified or unconfirmed, or could not be undone',
+}
+
 export const refusal = (sentence: string, code: number = exit.failed): CliError =>
   new CliError(`Error! ${printable(sentence)}`, code)
 

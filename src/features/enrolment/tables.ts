@@ -11,6 +11,8 @@ import type { CommandDeclaration, Table, TableRef, Unstamped } from '../../state
 import { foldCase } from '../../state/topics.ts'
 import { changeAccess } from '../acl/commands.ts'
 
+export const invitationsMax = 1_000
+
 const gossipKey = record({ clusterKey: field('ClusterKey', text), salt: field('Salt', text) })
 
 /** The only row of its table. Cluster keys appear as fingerprints. */

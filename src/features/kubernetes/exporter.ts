@@ -32,7 +32,7 @@ interface Followed {
   isHidden?: boolean
 }
 
-const servicesMax = 2_000
+export const servicesMax = 2_000
 /** Clients cache a Service's address, so the Service must outlast a restart of its only instance. */
 const retentionMs = 600_000
 const passEveryMs = 10_000

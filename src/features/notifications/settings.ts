@@ -46,7 +46,7 @@ export interface HealthWatch {
 }
 
 const type = 'health_changes'
-const watchesMax = 16
+export const watchesMax = 16
 const dayMs = 86_400_000
 const textBytes = { min: 200, max: 100_000 }
 

@@ -8,7 +8,7 @@ import { broadcastBytesMax } from './packet-sender.ts'
 import { Recent } from './recent.ts'
 
 /** serf's default limit for name and payload together, and also for the encoded message. */
-const ownBytesMax = 512
+export const ownBytesMax = 512
 
 type Content = Pick<UserEvent, 'name' | 'payload'>
 

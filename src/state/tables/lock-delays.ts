@@ -11,7 +11,7 @@ interface Parts {
   readonly hash: StateHash
 }
 
-const delayMsMax = 60_000
+export const delayMsMax = 60_000
 
 /**
  * The keys that cannot be locked yet, because the session that held them has ended. The state has no clock: the leader writes a log entry

@@ -12,7 +12,7 @@ export interface HeldCheck extends CheckRules {
 
 /** Consul raises shorter times to these bounds too. */
 export const intervalMsMin = 1_000
-const deregisterAfterMsMin = 60_000
+export const deregisterAfterMsMin = 60_000
 
 export function holdServiceChecks(
   service: ServiceData,

@@ -35,9 +35,9 @@ const exitCodes = { yes: 0, no: 1, partly: 1, unknown: 2 } as const
 const answerWithinMs = 30_000
 
 const command = agentCommand({
-  purpose:
-    'Reports whether one service can reach another through the mesh, and if not, why. The exit code is 0 if it can, 1 if all or some calls fail, and 2 if that is unknown or after an error.',
+  purpose: 'Reports whether one service can reach another through the mesh, and if not, why.',
   usage: '[flags] SOURCE DESTINATION',
+  exitCodes: { 0: 'It can', 1: 'All or some calls fail', 2: 'The answer is unknown, or the command failed' },
   examples: [
     ['Find out why web cannot reach db', 'web db'],
     ['Explain a specific HTTP request', '-method=PUT -path=/cart web shop'],

@@ -6,9 +6,9 @@ import { CliError } from '../../cli-error.ts'
 import { placeOf, summaryOf, timeText } from './text.ts'
 
 const checkConnection = agentCommand({
-  purpose:
-    'Check whether one service may connect to another. The exit code is 0 if so, 1 if not, and 2 after an error.',
+  purpose: 'Check whether one service may connect to another.',
   usage: '[flags] SOURCE DESTINATION',
+  exitCodes: { 0: 'Allowed', 1: 'Denied', 2: 'The command failed' },
   examples: [['Check whether web may connect to db', 'web db']],
   flags: clusterFlags,
   errorPrefix: 'Error checking the connection',
@@ -65,8 +65,9 @@ export const get = agentCommand({
 })
 
 export const list = agentCommand({
-  purpose: 'List intentions by precedence. The exit code is 2 if there are none.',
+  purpose: 'List intentions by precedence.',
   usage: '[flags]',
+  exitCodes: { 2: 'There are no intentions' },
   examples: [['List all intentions', '']],
   flags: clusterFlags,
   errorPrefix: 'Failed to retrieve the intentions list',

@@ -8,7 +8,7 @@ import { Entry } from './entry.ts'
 import { inOrderOfEviction, isIdle, rank, rankOf } from './eviction.ts'
 import { View, type ViewOwner, type ViewParts } from './view.ts'
 
-const viewsMax = 256
+export const viewsMax = 256
 /** The number of keys is unbounded, so this limit leaves room for services. */
 const keysMax = subjectsMax / 4
 /** The maximum number of tracked subjects that were requested but are not in the cache. */

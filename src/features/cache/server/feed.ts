@@ -10,7 +10,7 @@ import { addHashes, fingerprintOf, type Fingerprint } from './fingerprint.ts'
 import type { Source } from './sources.ts'
 
 /** Agents forward reads of larger subjects. */
-const rowsMax = 20_000
+export const rowsMax = 20_000
 const bytesMax = 16 * 1_048_576
 /** A host that misses more changes than this receives all rows. */
 const recentMax = 64

@@ -13,7 +13,7 @@ import type { Unstamped } from '../../../state/schema/table.ts'
 import { foldCase } from '../../../state/topics.ts'
 import { formatInvitation } from '../invitation.ts'
 import { renewQuery } from '../secured.ts'
-import type { Change, HostRow, InvitationRow } from '../tables.ts'
+import { invitationsMax, type Change, type HostRow, type InvitationRow } from '../tables.ts'
 import { statusOf } from './admission.ts'
 import { saltedKey } from './keeper.ts'
 import { groupMembers, memberOf } from './listed-members.ts'
@@ -26,7 +26,6 @@ import { tokensOfHost } from './tokens.ts'
 export type EnrolmentContext = RegistryContext & Parts
 type Context = EnrolmentContext
 
-const invitationsMax = 1_000
 const defaultTtlMs = 3_600_000
 const addressesMax = 5
 const policiesMax = 100

@@ -17,7 +17,7 @@ import type { PeeringStore } from './store.ts'
 
 /** A server has each of these gossip tags only if its value is not the default. */
 const tags = { port: 'peering_port', host: 'peering_host', wanHost: 'peering_wan' } as const
-const peeringsMax = 256
+export const peeringsMax = 256
 
 export interface ServedNamespace extends AcceptingNamespace {
   readonly peerings: Pick<PeeringStore, 'all' | 'get' | 'change' | 'watch' | 'exportsOf'>
