@@ -7,7 +7,7 @@ import type { RaftParts, RaftSettings, SnapshotSettings } from './types.ts'
 
 const MiB = 1_048_576
 
-/** Returns the timings for a multiplier, and limits that bound the memory used. DESIGN.md explains them. */
+/** Returns the timings for a multiplier, and limits that bound the memory used. */
 export function coreSettings({
   multiplier,
   hostBytes = Infinity,
