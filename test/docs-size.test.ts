@@ -1,6 +1,7 @@
 /** The manual can be read in an afternoon. The limits are on totals, so that moving words to another page gains nothing. */
+import { execFileSync } from 'node:child_process'
 import { expect, test } from 'vitest'
-import { read } from '../scripts/site/pages.ts'
+import { read, root } from '../scripts/site/pages.ts'
 import { guides, manualPages, withoutCodeBlocks } from './support/guides.ts'
 
 const countWords = (text: string): number => text.split(/\s+/).filter((word) => /\p{L}/u.test(word)).length
@@ -12,6 +13,18 @@ test('the manual has at most 110,000 words', () => {
 test('the manual has at most 40 pages besides those of the API', () => {
   const pages = manualPages.filter((page) => !/^docs\/(?:api\/|endpoints\.md)/.test(page))
   expect(pages.length).toBeLessThanOrEqual(40)
+})
+
+const documents = execFileSync('git', ['ls-files', '*.md'], { cwd: root, encoding: 'utf8' })
+  .trim()
+  .split('\n')
+
+test('the design notes have at most 40,000 words', () => {
+  const notes = documents.filter((file) =>
+    /\/(?:DESIGN|PITFALLS|FORMATS|RESULTS|architecture)\.md$/.test(file),
+  )
+  expect(notes).toEqual(expect.arrayContaining(['docs/architecture.md', 'src/raft/DESIGN.md']))
+  expect(countWords(notes.map(read).join('\n'))).toBeLessThanOrEqual(40_000)
 })
 
 test('the changelog has at most 2,500 words', () => {
@@ -46,6 +59,6 @@ test('only the pages on upgrades and benchmarks name our releases, and the other
   expect(lines.filter((line) => release.test(line))).toEqual([])
 })
 
-test('no page collects corner cases', () => {
-  expect(manualPages.filter((page) => /^#+ Corner cases/im.test(read(page)))).toEqual([])
+test('no document collects corner cases', () => {
+  expect(documents.filter((file) => /^#+ Corner cases/im.test(read(file)))).toEqual([])
 })
