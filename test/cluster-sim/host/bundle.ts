@@ -26,6 +26,11 @@ const substitutes: Readonly<Record<string, string>> = {
   'src/system/node-internals/check.ts': 'simulated:node-internals',
   'src/net/tls/self-check.ts': 'simulated:self-check',
   'src/features/peering/transport/grpc.ts': 'simulated:peering-transport',
+  // The same files in 0.11.0.
+  'src/base/system/process-local.ts': 'simulated:process-local',
+  'src/base/dial/resolver-process.ts': 'simulated:resolver-process',
+  'src/base/node-internals/check.ts': 'simulated:node-internals',
+  'src/base/tls/self-check.ts': 'simulated:self-check',
 }
 
 export type Edits = SourceEdit | readonly SourceEdit[]
@@ -80,7 +85,9 @@ function resolving(root: string): Plugin {
     load(id) {
       if (id !== entry) return undefined
       const ofOlderRelease = existsSync(join(root, 'src/boot.ts')) && { startAgent: 'src/boot.ts' }
-      return Object.entries({ ...exported, ...ofOlderRelease })
+      const formerSystem = 'src/base/system/system.ts'
+      const ofLastRelease = existsSync(join(root, formerSystem)) && { system: formerSystem }
+      return Object.entries({ ...exported, ...ofOlderRelease, ...ofLastRelease })
         .map(([name, file]) => `export { ${name} } from ${JSON.stringify(join(root, file))}`)
         .join('\n')
     },

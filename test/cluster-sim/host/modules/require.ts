@@ -28,8 +28,8 @@ const realRequire = createRequire(import.meta.url) as (name: string) => object
 const pureModules = new Set(
   wordsOf(`
     node:buffer node:events node:path node:querystring node:stream node:stream/consumers node:stream/promises node:url node:util
-    @peculiar/asn1-schema @peculiar/asn1-x509 fast-xml-parser jose msgpackr pino protobufjs re2js sorted-btree
-    sorted-btree/extended/diffAgainst.js yaml`),
+    @peculiar/asn1-schema @peculiar/asn1-x509 fast-xml-parser ipaddr.js jose jsonc-parser msgpackr pino protobufjs re2js sorted-btree
+    sorted-btree/extended/diffAgainst.js tar-stream yaml`),
 )
 
 /** Garbage collections differ from run to run. */
