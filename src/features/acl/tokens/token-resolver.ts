@@ -1,4 +1,10 @@
-import { awaitsCopies, findToken, hasCopies, policiesOf } from '../../../access/token-policies.ts'
+import {
+  awaitsCopies,
+  findToken,
+  hasCopies,
+  policiesOf,
+  type GrantedPolicy,
+} from '../../../access/token-policies.ts'
 import { anonymousAccessorId, failure } from '../../../base/failure.ts'
 import type { Logger } from '../../../base/logger.ts'
 import { UnconfirmedError } from '../../../base/unconfirmed-error.ts'
@@ -14,6 +20,20 @@ interface CallersParts {
   readonly wallNowMs: () => number
 }
 
+/** Replaced whenever any policy or role changes. */
+interface Basis {
+  readonly policies: number
+  readonly roles: number
+  readonly restores: number
+}
+
+interface KnownCaller {
+  readonly caller: Caller
+  readonly policies: readonly GrantedPolicy[]
+  /** The last one for which these were the token's policies. */
+  basis: Basis
+}
+
 const refusedMax = 4_096
 
 /** Looks up tokens and their permissions in the state of this server. */
@@ -21,11 +41,11 @@ export class StateCallers implements Callers {
   readonly #parts: CallersParts
   readonly #compiler: PolicyCompiler
   readonly #nobody: Caller
-  /** Cached until a policy or role changes. A changed token has a new record. */
-  #callers = new WeakMap<TokenRecord, Caller>()
+  /** A changed token has a new record. */
+  readonly #callers = new WeakMap<TokenRecord, KnownCaller>()
   /** Hashes of secrets that match no token, and whether a leader has confirmed that. */
   readonly #refused = new Map<string, boolean>()
-  #basis = { policies: 0, roles: 0, restores: 0 }
+  #basis: Basis = { policies: 0, roles: 0, restores: 0 }
   readonly #policies: Query<unknown>
   readonly #roles: Query<unknown>
 
@@ -59,14 +79,19 @@ export class StateCallers implements Callers {
 
   #callerOf(token: TokenRecord): Caller {
     const { access } = this.#parts.registry.state
-    this.#forgetOutdated()
+    const basis = this.#currentBasis()
     const known = this.#callers.get(token)
-    if (known) return known
+    if (known?.basis === basis) return known.caller
     const policies = policiesOf(token, { access, datacenter: this.#parts.registry.datacenter })
+    // Otherwise a change to one policy would compile the rules of every token that is in use.
+    if (known && haveSameRules(known.policies, policies)) {
+      known.basis = basis
+      return known.caller
+    }
     const { accessorId, expiresAtMs } = token
     const description = token.person ?? token.description
     const caller = { accessorId, description, expiresAtMs, authorizer: this.#compiler.compile(policies) }
-    this.#callers.set(token, caller)
+    this.#callers.set(token, { caller, policies, basis })
     return caller
   }
 
@@ -112,12 +137,15 @@ export class StateCallers implements Callers {
     return access.bootstrappedAt > 0 || access.all('tokens').run().value.length > 1
   }
 
-  #forgetOutdated(): void {
+  #currentBasis(): Basis {
     const { restores } = this.#parts.registry.state
     const [policies, roles] = [this.#policies.run().index, this.#roles.run().index]
     const basis = this.#basis
-    if (policies === basis.policies && roles === basis.roles && restores === basis.restores) return
-    this.#basis = { policies, roles, restores }
-    this.#callers = new WeakMap()
+    if (policies === basis.policies && roles === basis.roles && restores === basis.restores) return basis
+    return (this.#basis = { policies, roles, restores })
   }
 }
+
+const haveSameRules = (before: readonly GrantedPolicy[], after: readonly GrantedPolicy[]): boolean =>
+  before.length === after.length &&
+  before.every(({ id, rules }, at) => id === after[at]?.id && rules === after[at]?.rules)

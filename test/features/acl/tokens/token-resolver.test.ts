@@ -98,6 +98,16 @@ test('a change of a policy, a role or the token counts at once', () => {
   expect(may('key', 'read', 'shop/a')).toBe(false)
 })
 
+test('a change of another policy or role does not resolve a token again', () => {
+  registry.setAccess({ policies: [aPolicy()] })
+  create({ policies: ['policy-1'], nodeIdentities: [{ nodeName: 'web-1', datacenter: 'east' }] })
+  const before = callerOf('SECRET')
+  registry.setAccess({ policies: [aPolicy({ id: 'policy-2', name: 'other' })], roles: [aRole()] })
+  expect(callerOf('SECRET')).toBe(before)
+  registry.setAccess({ policies: [aPolicy({ datacenters: ['west'] })] })
+  expect(may('key', 'read', 'shop/a')).toBe(false)
+})
+
 test('tokens with the same policies share their rights, which are resolved only once', () => {
   registry.setAccess({ policies: [aPolicy()] })
   create({ policies: ['policy-1'] })
