@@ -1,11 +1,22 @@
 /** What a root's constraints forbid the CA to sign. Import this only when needed, like `certificates.ts`. */
+import type { X509Certificate } from 'node:crypto'
 import { id_ce_nameConstraints, NameConstraints, type GeneralSubtrees } from '@peculiar/asn1-x509'
+import { BoundedMap } from '../../../base/bounded-map.ts'
+import { processLocal } from '../../../base/process-local.ts'
 import { contentOf, extensionIn, pathLengthOf } from '../../../rpc/certificate.ts'
 import { certificatesIn } from './pem.ts'
 
+/** Parsing a root takes longer than the write that asks about it. */
+const roots = processLocal(() => new BoundedMap<string, X509Certificate | undefined>({ countMax: 2 }))
+
+function rootIn(pem: string): X509Certificate | undefined {
+  if (!roots.has(pem)) roots.set(pem, certificatesIn(pem)[0])
+  return roots.get(pem)
+}
+
 /** Undefined if the root has no DNS name constraints. A single forbidden name invalidates the whole leaf. */
 export function hostFilterOf(rootCert: string): ((name: string) => boolean) | undefined {
-  const [root] = certificatesIn(rootCert)
+  const root = rootIn(rootCert)
   const constraints = root && extensionIn(contentOf(root), id_ce_nameConstraints, NameConstraints)
   const domainsIn = (subtrees: GeneralSubtrees | undefined): string[] =>
     [...(subtrees ?? [])].flatMap(({ base }) => base.dNSName?.toLowerCase() ?? [])
@@ -26,7 +37,7 @@ const isWithin = (name: string, domain: string): boolean =>
 /** Warnings about a root that is otherwise usable. `others` are the other datacenters. */
 export function rootWarnings(rootCert: string, others: readonly string[]): string[] {
   const warnings: string[] = []
-  const [root] = certificatesIn(rootCert)
+  const root = rootIn(rootCert)
   if (others.length > 0 && root && pathLengthOf(root) === 0)
     warnings.push(
       'the root has a path length of 0, so it cannot sign intermediates for other datacenters. Datacenters with this primary_datacenter ' +
