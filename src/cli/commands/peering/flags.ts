@@ -1,7 +1,4 @@
 /** The flags that several peering commands have. */
-import type { Fields } from '../../../api/filter/fields.ts'
-import { filterFrom, type Filter } from '../../../api/filter/filter.ts'
-import { RegistryError } from '../../../base/failure.ts'
 import type { FlagTable, FlagValues } from '../../../config/flags.ts'
 import { CliError } from '../../cli-error.ts'
 
@@ -29,12 +26,4 @@ export function commaSeparated(flag: string, value: string): string[] {
   const items = value.split(',').map((item) => item.trim())
   if (items.includes('')) throw new CliError(`Invalid -${flag}=${value}; an item of the list is empty`)
   return [...new Set(items)]
-}
-
-export function compileFilter(expression: string | undefined, fields: Fields): Filter {
-  try {
-    return filterFrom(expression, fields)
-  } catch (error) {
-    throw error instanceof RegistryError ? new CliError(error.message) : error
-  }
 }

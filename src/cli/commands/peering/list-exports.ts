@@ -3,7 +3,8 @@ import type { Fields } from '../../../api/filter/fields.ts'
 import { clusterFlags } from '../../agent-api.ts'
 import { columns } from '../../columns.ts'
 import { agentCommand } from '../../command.ts'
-import { compileFilter, formatFlag, peerFlag, required, wantsJson } from './flags.ts'
+import { compileFilter } from './filter.ts'
+import { formatFlag, peerFlag, required, wantsJson } from './flags.ts'
 import { listExports, readPeering } from './requests.ts'
 
 export const exportedToOne = agentCommand({
