@@ -1,8 +1,13 @@
 /** The way of a coordinate into the catalog. */
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
+import { startHost } from '../../src/agent/host.ts'
 import { CoordinateReporter } from '../../src/agent/membership/coordinate-reports.ts'
+import { announceLeader } from '../../src/agent/membership/user-events.ts'
 import { CoordinateBatches } from '../../src/server/leader/coordinate-batches.ts'
+import { Listeners } from '../../src/base/listeners.ts'
 import { silentLogger as log } from '../../src/base/logger.ts'
+import { Shutdown } from '../../src/base/shutdown.ts'
+import { silentMetrics as metrics } from '../../src/domain/metrics.ts'
 import type { PoolMember } from '../../src/gossip/index.ts'
 import type { Command, NodeCoordinate, SetCoordinatesCommand } from '../../src/state/index.ts'
 import { aCoordinate, aNode, Registry } from '../state/builders.ts'
@@ -16,7 +21,7 @@ const at = (node: string, seconds: number): NodeCoordinate => ({ node, coordinat
 function agent({ agents = 3, isStored = true, isOldLeader = false, seconds = 0.001 } = {}) {
   const { api, registry } = registryWorld()
   const clock = new ManualClock()
-  const place = { seconds }
+  const place = { seconds, more: {} }
   const store = () => {
     registry.apply({
       type: 'register',
@@ -29,19 +34,20 @@ function agent({ agents = 3, isStored = true, isOldLeader = false, seconds = 0.0
   }
   if (isStored) store()
   const members = Array.from({ length: agents }, (_, number) => ({ name: `n${number + 1}` }) as PoolMember)
-  const reporter = new CoordinateReporter({
+  const parts: ConstructorParameters<typeof CoordinateReporter>[0] = {
     pool: {
       self: () => members[0]!,
       members: () => members.slice(0, 7),
       size: () => members.length,
-      coordinate: () => aCoordinate(place.seconds),
+      coordinate: () => ({ ...aCoordinate(place.seconds), ...place.more }),
       coordinateOf: () => aCoordinate(0),
     },
     catalog: (request) => api(isOldLeader ? { ...request, headers: {} } : request),
     clock,
     random: { next: () => 0.5, below: () => 0 },
     log,
-  })
+  }
+  const reporter = new CoordinateReporter(parts)
   const stop = reporter.start()
   /** An interval has 22.5 s in a small cluster. */
   const reportsIn = async (durationSeconds: number, everySecond = () => {}): Promise<number> => {
@@ -52,7 +58,7 @@ function agent({ agents = 3, isStored = true, isOldLeader = false, seconds = 0.0
     }
     return registry.noted.splice(0).length
   }
-  return { reporter, place, store, stop, reportsIn, registry, clock }
+  return { parts, reporter, place, store, stop, reportsIn, registry, clock }
 }
 
 test('an agent reports its coordinate until it is stopped', async () => {
@@ -91,6 +97,14 @@ test.each([
   expect(await reportsIn(100)).toBe(reports)
 })
 
+test.each(['height', 'adjustment'])('a large %s is no move, but a change of it is', async (part) => {
+  const { place, reportsIn } = agent()
+  place.more = { [part]: 0.01 }
+  expect(await reportsIn(50)).toBe(1)
+  place.more = { [part]: 0.02 }
+  expect(await reportsIn(50)).toBe(1)
+})
+
 test('an agent that keeps moving reports at every interval', async () => {
   const { place, reportsIn } = agent()
   expect(await reportsIn(200, () => (place.seconds *= 1.04))).toBe(8)
@@ -104,6 +118,54 @@ test('after a doubt, an agent reports until the catalog has its coordinate again
   expect(await reportsIn(68)).toBe(3)
   store()
   expect(await reportsIn(100)).toBe(1)
+})
+
+/** The reporter as a running agent has it, with the events of its gossip pool. */
+function host() {
+  const { parts, stop, reportsIn, clock } = agent()
+  stop()
+  const [events, queries, shutdown] = [new Listeners<[object]>(), new Listeners<[object]>(), new Shutdown()]
+  const pool = {
+    ...parts.pool,
+    onEvent() {},
+    onUserEvent: (run: () => void) => events.add(run),
+    fireEvent: (event: object) => events.notify(event),
+    onQuery: (_: string, run: () => void) => queries.add(run),
+  }
+  const local = { start() {}, stop() {}, syncSoon() {}, syncOnRequest() {} }
+  const more = { pool, config: { coordinates: true }, tools: { ...parts, metrics }, moves: new Listeners() }
+  startHost(local as never, { ...parts, ...more } as never, shutdown)
+  onTestFinished(() => shutdown.run())
+  return {
+    clock,
+    reportsIn,
+    electLeader: () => announceLeader(pool as never),
+    requestSync: (namespace: string) => queries.notify({ payload: Buffer.from(namespace) }),
+  }
+}
+
+test('a change of leader repeats the coordinate', async () => {
+  const { reportsIn, electLeader } = host()
+  expect(await reportsIn(50)).toBe(1)
+  electLeader()
+  expect(await reportsIn(50)).toBe(1)
+})
+
+test('a change of leader during a report repeats the coordinate', async () => {
+  const { clock, reportsIn, electLeader } = host()
+  clock.advance(22_500)
+  electLeader()
+  expect(await reportsIn(50)).toBe(2)
+})
+
+test.each([
+  ['default', '', 1],
+  ['another namespace', 'dev', 0],
+])('the reports that follow a request to sync %s', async (_, namespace, count) => {
+  const { reportsIn, requestSync } = host()
+  await reportsIn(50)
+  requestSync(namespace)
+  expect(await reportsIn(50)).toBe(count)
 })
 
 interface Leader {

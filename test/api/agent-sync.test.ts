@@ -3,12 +3,16 @@ import { expect, test } from 'vitest'
 import type { CatalogChange } from '../../src/agent/local/sync/core/compare.ts'
 import type { TicketResult } from '../../src/agent/local/sync/core/types.ts'
 import { NodeCatalog } from '../../src/agent/local/sync/node-catalog.ts'
+import { issueTicket } from '../../src/api/v1/agent-sync.ts'
+import { failure } from '../../src/base/failure.ts'
 import { newestLevel } from '../../src/domain/format-level.ts'
 import { inventoryPath, ticketPath, type Inventory, type IssuedTicket } from '../../src/ports/agent-sync.ts'
 import type { WriteOptions } from '../../src/ports/registry.ts'
+import { replyOf, type ApiHandler } from '../../src/ports/request.ts'
 import { aCheck, aService } from '../agent/local/builders.ts'
 import { aNode } from '../state/builders.ts'
 import { aclWorld, management } from '../support/acl-world.ts'
+import { registryWorld } from '../support/api-world.ts'
 import { classified } from '../support/routes.ts'
 
 const node = aNode({ id: '33333333-3333-4333-8333-333333333333' })
@@ -144,6 +148,19 @@ test('a ticket brings what its agent would read, whatever its token may see', as
     [0, true],
   ])
 })
+
+test.each(['/v1/catalog/node-services/', '/v1/health/node/'])(
+  'a ticket brings no reads if either is refused: %s',
+  async (refused) => {
+    const { registry, clock, api } = registryWorld()
+    const dispatch: ApiHandler = async (request) =>
+      request.path.startsWith(refused) ? replyOf(failure('raft.no-leader')) : api(request)
+    const catalog: ApiHandler = (request) =>
+      issueTicket({ registry, dispatch } as never, { request, rights: { allows: () => true } } as never)
+    const agent = new NodeCatalog({ clock, catalog, datacenter: 'dc1', node, processSecret: 'secret' })
+    expect(await agent.fetchTicket()).toMatchObject({ standing: 'unlisted', reading: undefined })
+  },
+)
 
 test('the agent of a large node reads it itself', async () => {
   const { agent, write } = await synced()

@@ -59,6 +59,8 @@ export function clientAgent({
     arrivalsFrom,
     connectionId: () => connection.id,
     async reconnectIfAsked(address) {
+      // A handshake takes a while.
+      await Promise.resolve()
       if (address === connection.refusedBy) lose(address)
       if (connection.isOutdated) Object.assign(connection, { id: connection.id + 1, isOutdated: false })
     },

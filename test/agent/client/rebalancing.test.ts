@@ -12,7 +12,7 @@ import { clientAgent, done, request as read } from './client-agent.ts'
 class Datacenter {
   readonly clock = new ManualClock()
   /** What a server answers to probes, if it is not a good one. `down` also refuses all other requests. */
-  readonly faults = new Map<string, 'down' | 'no-leader'>()
+  readonly faults = new Map<string, 'down' | 'no-leader' | 'misses-one'>()
   readonly requests: { server: string; path: string; atMs: number }[] = []
   readonly streams = new Map<ApiRequest, { server: string; end: () => void }>()
   readonly agents: ReturnType<typeof clientAgent>[]
@@ -40,7 +40,8 @@ class Datacenter {
     const server = address.replace(':8300', '')
     this.requests.push({ server, path: request.path, atMs: this.clock.nowMs() })
     const fault = this.faults.get(server)
-    if (fault === 'down') throw new LinkLost(address, { unsent: true })
+    if (fault === 'misses-one') this.faults.delete(server)
+    if (fault === 'down' || fault === 'misses-one') throw new LinkLost(address, { unsent: true })
     if (request.path === '/v1/status/leader')
       return { ...done, body: Buffer.from(fault ? '""' : '"s1:8300"') }
     if (request.path === read.path) return done
@@ -121,6 +122,17 @@ test.each(['down', 'no-leader'] as const)('a preferred server that is %s gets on
   )
 })
 
+test('a preferred server gets a second probe', async () => {
+  const datacenter = await new Datacenter(1).openStreams()
+  const preferred = datacenter.requests[0]!.server
+  await datacenter.kill(preferred)
+  datacenter.faults.set(preferred, 'misses-one')
+  // Long enough for one review, and too short for two.
+  await datacenter.pass(150_000)
+  expect(datacenter.faults.size).toBe(0)
+  expect(datacenter.shareOf(preferred)).toBe(1)
+})
+
 test('an agent without streams has no timer, and returns after a request', async () => {
   const datacenter = new Datacenter(1)
   const serverOfRead = async () => {
@@ -136,6 +148,28 @@ test('an agent without streams has no timer, and returns after a request', async
   expect(datacenter.clock.pending).toBe(0)
   expect(await serverOfRead()).not.toBe(preferred)
   expect(await serverOfRead()).toBe(preferred)
+})
+
+test('reviews are 100 to 150 s apart', async () => {
+  const datacenter = await new Datacenter(20).openStreams()
+  for (const { connection } of datacenter.agents) connection.id++
+  await datacenter.pass(99_000)
+  expect(datacenter.requests).toHaveLength(20)
+  await datacenter.pass(51_000)
+  expect(datacenter.requests).toHaveLength(40)
+})
+
+test('reviews go on for the other streams when one has ended', async () => {
+  const datacenter = await new Datacenter(1).openStreams()
+  const { handle, connection } = datacenter.agents[0]!
+  const request = streamRequest({ subjects: [] })
+  const reading = buffer((await handle(request)).stream!).catch(() => {})
+  await settle()
+  request.cancellation.cancel()
+  await reading
+  connection.id++
+  await datacenter.pass(150_000)
+  expect(datacenter.requests).toHaveLength(3)
 })
 
 test('no timer outlives the last stream', async () => {

@@ -1,21 +1,31 @@
 import { expect, test } from 'vitest'
 import { Keepalive } from '../../../src/agent/link/keepalive.ts'
 import { linkLimits } from '../../../src/agent/link/limits.ts'
+import { expectBetween } from '../../support/between.ts'
 import { ManualClock } from '../../support/manual-clock.ts'
 import { settle } from '../../support/settle.ts'
 
 /** A connection on which data arrives every `everyMs`, if at all. */
 function connection({ everyMs = Infinity, streams = Number(everyMs < Infinity) } = {}) {
   const clock = new ManualClock()
-  const state = { pings: 0, unanswered: 0, receives: true, sends: true, endedAtMs: Infinity }
+  const state = {
+    pings: 0,
+    unanswered: 0,
+    receives: true,
+    sends: true,
+    canPing: true,
+    endedAtMs: Infinity,
+    answer() {},
+  }
   const keepalive = new Keepalive({
     clock,
     limits: linkLimits,
     load: () => ({ unanswered: state.unanswered, streams }),
     ping(onAnswer) {
       state.pings++
+      state.answer = onAnswer
       if (state.receives && state.sends) clock.after(1, onAnswer)
-      return true
+      return state.canPing
     },
     onTimeout: () => (state.endedAtMs = clock.nowMs()),
   })
@@ -55,7 +65,7 @@ test.each([
   await pass(31_000)
   expect(state.pings).toBe(10)
   state.receives = false
-  expect(await timeToEnd()).toSatisfy((ms: number) => ms >= 10_000 && ms <= 13_000)
+  expectBetween(await timeToEnd(), 10_000, 13_000)
 })
 
 test.each([0, 400, 800, 1_500, 2_900])(
@@ -64,7 +74,7 @@ test.each([0, 400, 800, 1_500, 2_900])(
     const { state, pass, timeToEnd } = connection({ everyMs: 900 })
     await pass(9_000 + ms)
     state.receives = false
-    expect(await timeToEnd()).toSatisfy((tookMs: number) => tookMs >= 10_000 && tookMs <= 11_100)
+    expectBetween(await timeToEnd(), 10_000, 11_100)
   },
 )
 
@@ -73,7 +83,7 @@ test('a request that is stuck on its way ends the connection, although confirmat
   await pass(10_000)
   Object.assign(state, { sends: false, unanswered: 1 })
   keepalive.noteSent()
-  expect(await timeToEnd()).toSatisfy((ms: number) => ms >= 10_000 && ms <= 13_100)
+  expectBetween(await timeToEnd(), 10_000, 13_100)
 })
 
 test('so does a stuck request that was cancelled', async () => {
@@ -95,10 +105,42 @@ test('a blocking query needs one ping, and an answered request none', async () =
   expect(state.pings).toBe(1)
 })
 
+test('after a pause, the keepalive reads the socket before it gives up', async () => {
+  const { clock, state } = connection()
+  // All timers that fell due during the pause run before the answer is read.
+  state.receives = false
+  clock.advance(linkLimits.pingMs + linkLimits.pingTimeoutMs)
+  state.answer()
+  await settle()
+  expect(state).toMatchObject({ pings: 1, endedAtMs: Infinity })
+})
+
 test('a stopped keepalive leaves no timer, even if an answer comes late', async () => {
   const { keepalive, clock, state } = connection()
   clock.advance(3_000)
   keepalive.stop()
   clock.advance(1)
   expect([state.pings, clock.pending]).toEqual([1, 1]) // That of the data, which never arrives.
+})
+
+test('a ping that cannot be sent does not end the connection', async () => {
+  const { state, pass } = connection()
+  Object.assign(state, { sends: false, canPing: false })
+  await pass(30_000)
+  expect(state).toMatchObject({ pings: 10, endedAtMs: Infinity })
+})
+
+test.each([1, 0])('a keepalive that is stopped %d ms before its timeout reports none', async (earlyMs) => {
+  const { keepalive, clock, state } = connection()
+  state.receives = false
+  clock.advance(linkLimits.pingMs + linkLimits.pingTimeoutMs - earlyMs)
+  keepalive.stop()
+  await settle()
+  expect([state.endedAtMs, clock.pending]).toEqual([Infinity, 1])
+})
+
+test('an answered ping leaves only the timer of the next check', () => {
+  const { clock, state } = connection()
+  clock.advance(linkLimits.pingMs + 1)
+  expect([state.pings, clock.pending]).toEqual([1, 2])
 })

@@ -20,7 +20,7 @@ import { Refusals } from '../../../src/namespaces/agent/refusals.ts'
 import { NamespaceRequests } from '../../../src/namespaces/agent/requests.ts'
 import { Views } from '../../../src/namespaces/agent/views.ts'
 import { withNamespaceHeader } from '../../../src/namespaces/api/rules.ts'
-import { replyOf, type ApiReply } from '../../../src/ports/request.ts'
+import { replyOf, type ApiHandler, type ApiReply } from '../../../src/ports/request.ts'
 import { configOf } from '../../features/docker/world.ts'
 import { aService } from '../../state/builders.ts'
 import { ManualClock } from '../../support/manual-clock.ts'
@@ -52,9 +52,17 @@ export class EmptyServer {
   }
 }
 
+interface Options {
+  readonly dataDir?: string
+  readonly server?: EmptyServer
+  readonly reply?: ApiReply
+  /** Answers the requests of the syncs. */
+  readonly catalogIn?: (namespace: string) => ApiHandler
+}
+
 export async function agentWorld(
   hcl = '',
-  { dataDir, server, reply }: { dataDir?: string; server?: EmptyServer; reply?: ApiReply } = {},
+  { dataDir, server, reply, catalogIn = () => noLeader }: Options = {},
 ) {
   const config = { ...configOf(hcl), dataDir, server: server !== undefined, coordinates: false }
   const [clock, shutdown, warnings] = [new ManualClock(), new Shutdown(), [] as unknown[]]
@@ -91,8 +99,8 @@ export async function agentWorld(
         onUserEvent: ignore,
         onQuery: (_: string, run: () => void) => queries.add(run),
       } as never,
-      catalog: noLeader,
-      catalogIn: () => noLeader,
+      catalog: catalogIn('default'),
+      catalogIn,
       tokens: undefined,
       server: undefined,
     },
