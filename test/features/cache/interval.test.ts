@@ -7,6 +7,7 @@ import { streamRequest, type Confirmation } from '../../../src/features/cache/pr
 import { intervalFor } from '../../../src/features/cache/server/schedule.ts'
 import { schema } from '../../../src/features/features.ts'
 import { tokens } from '../../support/access-control.ts'
+import { expectBetween } from '../../support/between.ts'
 import { ManualClock } from '../../support/manual-clock.ts'
 import { nodesIn, TestHost, type Answered, type HostSettings, type TestServer } from './world.ts'
 
@@ -76,7 +77,7 @@ test('an idle stream stays open and confirmed, and its answers tell their age', 
   const opened = host.opened.length
   host.received = ''
   const answers = await poll()
-  expect(confirmationsIn(host.received).length).toBeOneOf([3, 4])
+  expectBetween(confirmationsIn(host.received).length, 3, 4)
   expect(Math.max(...answers.map(ageOf))).toBe(2_600)
   expect(new Set(answers.map(({ headers }) => headers['X-Consul-Knownleader']))).toEqual(new Set(['true']))
   await host.pass(60_000)
@@ -245,7 +246,7 @@ test.each([
       expect(answer).toBeUndefined()
       host.isFrozen = isFrozen
       for (let step = 0; step < 50 && !(answer as Answered | undefined); step++) await host.pass(100)
-      expect(host.clock.nowMs() - beganMs).toSatisfy((ms: number) => ms >= 60_000 && ms <= 63_800)
+      expectBetween(host.clock.nowMs() - beganMs, 60_000, 63_800)
       expect(ageOf(answer!)).toBeLessThanOrEqual(ageMsMax)
       await host.pass(700)
     }

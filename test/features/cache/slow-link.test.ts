@@ -1,6 +1,7 @@
 /** The age of an answer, whatever the link from the server does. */
 import { PassThrough } from 'node:stream'
 import { expect, test } from 'vitest'
+import { expectBetween } from '../../support/between.ts'
 import { nodesIn, TestHost } from './world.ts'
 
 const web = '/v1/health/service/web?stale'
@@ -102,5 +103,5 @@ test.each([
   const host = hostBehind(delayMs, (text) => text.replaceAll(/,"quietMs":\d+/g, ''))
   await readFor(host, 25_000)
   expect(host.received).not.toContain('quietMs')
-  expect(await ageAt(host)).toSatisfy((ageMs: number) => ageMs >= leastMs && ageMs <= mostMs)
+  expectBetween(await ageAt(host), leastMs, mostMs)
 })

@@ -140,6 +140,24 @@ test('joins are short from the threshold on', () => {
   expect(client().exchange(poolOf(largePoolMin).s1, true).answer.nodes).toHaveLength(6)
 })
 
+test('the size in a short answer counts the joining member once, whether it is new, known or has left', () => {
+  const { s1 } = poolOf()
+  const sizeAfterJoin = (): number => {
+    const joining = client()
+    joining.exchange(s1, true)
+    return joining.core.serf.size
+  }
+  expect([sizeAfterJoin(), sizeAfterJoin()]).toEqual([601, 601])
+  s1.core.packet(s1.address, encodeSwim('dead', { node: 'new', incarnation: 9, from: 'new' }))
+  expect(sizeAfterJoin()).toBe(601)
+})
+
+test('the four other members of a short answer are neither servers nor the joining member', () => {
+  const servers = Array.from({ length: 300 }, (_, at) => recordOf(`server-${at}`, 5_000 + at, serverTags))
+  const { nodes } = client().exchange(poolOf().s1.knows(servers), true).answer
+  expect(new Set(nodes.map(({ name }) => name)).size).toBe(2 + 300 + 4)
+})
+
 test('both sides refuse a copy of any member', () => {
   const { s1 } = poolOf()
   const copy = new Agent('copy', 9, { role: 'node', id: 'm300' }).exchange(s1, true)
@@ -175,6 +193,36 @@ test('it asks three silent members a second apart, then a server, and goes on wi
   expect(asked.map(isServer)).toEqual(asked.map((_, at) => at % 4 === 3))
   expect(asked.at(-1)?.atMs).toBeGreaterThan(265_000)
   expect(asked.filter(isServer).length).toBeLessThan(20)
+})
+
+test('it asks no server that has left', () => {
+  const { newcomer, s1, s2 } = afterShortJoin({ timing: { pushPullIntervalMs: 1e9 } })
+  newcomer.core.packet(s1.address, encodeSwim('dead', { node: 's2', incarnation: 1, from: 's2' }))
+  expect(newcomer.wait(200_000).asked.map(({ host }) => host)).not.toContain(s2.address.host)
+})
+
+test('without a live server, it goes on with other members and takes their answer', () => {
+  const { newcomer, old } = afterShortJoin({ timing: { pushPullIntervalMs: 1e9 } })
+  for (const node of ['s1', 's2'])
+    newcomer.core.packet(old.address, encodeSwim('dead', { node, incarnation: 1, from: node }))
+  expect(newcomer.wait(10_000).asked.length).toBeGreaterThan(3)
+  expect(newcomer.exchange(old, false).refusal).toBeUndefined()
+  expect(newcomer.core.hasWholePool).toBe(true)
+})
+
+test('members that have left do not count towards the whole pool', () => {
+  const { newcomer, nodes } = afterShortJoin()
+  const shrunk = client('shrunk', 11).knows(nodes)
+  for (const { name } of nodes.slice(300))
+    shrunk.core.packet(shrunk.address, encodeSwim('dead', { node: name, incarnation: 1, from: name }))
+  newcomer.exchange(shrunk, false)
+  expect(newcomer.core.hasWholePool).toBe(false)
+})
+
+test("a pool whose server has the address of ours, but another port, is a stranger's", () => {
+  const { newcomer, s1 } = afterShortJoin()
+  const stranger = client('stranger', 12).knows([{ ...s1.record, name: 'g1', port: 9301 }])
+  expect(newcomer.exchange(stranger, false).refusal).toBe('it knows none of our servers')
 })
 
 test('a server answers a fetch in full', () => {
@@ -257,6 +305,11 @@ test('a member that has the pool sends it only to a server that has failed, or d
   expect(old.exchange(s2, true).request.nodes).toHaveLength(600)
   const older = poolOf(600, { role: 'consul' }, withoutShortJoins)
   expect(older.old.exchange(older.s1, true).request.nodes).toHaveLength(600)
+})
+
+test('a request is short from the threshold on', () => {
+  const sentIn = ({ old, s1 }: ReturnType<typeof poolOf>) => old.exchange(s1, true).request.nodes.length
+  expect([largePoolMin - 1, largePoolMin].map((size) => sentIn(poolOf(size)))).toEqual([largePoolMin - 1, 3])
 })
 
 test('a server that has lost the pool is sent all of it after a short request', () => {

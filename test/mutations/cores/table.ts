@@ -18,7 +18,30 @@ export const cores: Readonly<Record<string, Core>> = {
   },
   tickets: {
     sources: ['server/leader/{sync-tickets,inventory}', 'api/v1/agent-sync'],
-    tests: ['server/leader/{sync-tickets,inventory,returning-nodes,marks}', 'api/agent-sync'],
+    tests: [
+      'server/leader/{sync-tickets,inventory,returning-nodes,marks,starts}',
+      'server/start-storm',
+      'api/agent-sync',
+    ],
+  },
+  starts: {
+    sources: ['server/leader/{start-rounds,starting-agents}'],
+    tests: ['server/leader/{start-rounds,starting-agents,starts}'],
+  },
+  keepalive: { sources: ['agent/link/keepalive'], tests: ['agent/link/keepalive'] },
+  rebalancer: { sources: ['agent/client/rebalancer'], tests: ['agent/client/rebalancing'] },
+  coordinates: { sources: ['agent/membership/coordinate-reports'], tests: ['agent/coordinates'] },
+  confirmations: {
+    sources: ['features/cache/client/offer', 'features/cache/server/{hosts,schedule}'],
+    tests: ['features/cache/{interval,neighbours,offers}'],
+  },
+  'host-stream': {
+    sources: ['features/cache/server/host-stream'],
+    tests: ['features/cache/{age,interval,neighbours,server,shared-feeds,slow-link,streams}'],
+  },
+  'short-joins': {
+    sources: ['gossip/core/{pool-fetch,short-joins}'],
+    tests: ['gossip/core/short-joins'],
   },
   sync: {
     sources: ['agent/local/sync/core/*'],

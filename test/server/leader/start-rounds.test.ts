@@ -20,6 +20,11 @@ test('a storm begins with the tenth host within a second', () => {
   expect(waits(named(100), 120)).not.toContain(true)
 })
 
+test('a host that goes on with its start does not keep earlier starts in the count', () => {
+  const withBusyHost = named(100).flatMap((host) => ['busy', host])
+  expect(waits(withBusyHost, 100)).not.toContain(true)
+})
+
 test('one host is no storm, however many namespaces it has and however it spells its name', () => {
   const spellings = ['abcd', 'Abcd', 'aBcd', 'abCd', 'abcD', 'ABcd', 'AbCd', 'AbcD', 'aBCd', 'ABCD']
   expect(waits([...spellings, ...spellings], 0)).not.toContain(true)
