@@ -34,6 +34,10 @@ export async function openArchive(archive: AsyncIterable<Buffer> | Iterable<Buff
   }
   const tar = extract()
   const entries = tar[Symbol.asyncIterator]() as Entries
+  // An entry that has failed before it is read only reports that it was destroyed.
+  let cause: unknown
+  tar.once('error', (error) => (cause = error))
+  const explain = (error: unknown): string => reasonOf(cause ?? error)
   const gunzip = createGunzip({ chunkSize: chunkBytes })
   // The reader of `entries` receives the error too.
   pipeline(archive, gunzip, limited, tar as unknown as NodeJS.WritableStream).catch(() => {})
@@ -42,15 +46,21 @@ export async function openArchive(archive: AsyncIterable<Buffer> | Iterable<Buff
     const meta = parseMeta(metaBytes)
     const state = await next(entries, files.state)
     bytesMax += state.header.size
-    return { meta, state: readState(entries, state, new Map([[files.meta, sha256(metaBytes)]])) }
+    return { meta, state: readState(entries, state, sha256(metaBytes), explain) }
   } catch (error) {
     tar.destroy()
-    if (bytes >= headerBytes) throw unreadable(reasonOf(error))
-    throw failure('api.failed', { reason: `failed to decompress snapshot: ${reasonOf(error)}` })
+    if (bytes >= headerBytes) throw unreadable(explain(error))
+    throw failure('api.failed', { reason: `failed to decompress snapshot: ${explain(error)}` })
   }
 }
 
-async function* readState(entries: Entries, state: Entry, sums: Map<string, string>): AsyncGenerator<Buffer> {
+async function* readState(
+  entries: Entries,
+  state: Entry,
+  metaSum: string,
+  explain: (error: unknown) => string,
+): AsyncGenerator<Buffer> {
+  const sums = new Map<string, string>([[files.meta, metaSum]])
   try {
     const hash = createHash('sha256')
     for await (const chunk of state) {
@@ -66,7 +76,7 @@ async function* readState(entries: Entries, state: Entry, sums: Map<string, stri
     if (further) throw unexpected(further)
   } catch (error) {
     const part = sums.has(files.state) ? '' : 'failed to read or write snapshot data: '
-    throw unreadable(`${part}${reasonOf(error)}`)
+    throw unreadable(`${part}${explain(error)}`)
   } finally {
     await entries.return?.()
   }
