@@ -6,6 +6,7 @@ import { existsSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { parseKnownFiles } from '@smithy/core/config'
+import { decodeText } from '../formats/text.ts'
 import { system } from '../system/system.ts'
 import type { CloudContext } from './ask.ts'
 import { fromContainer, fromInstance } from './aws-host.ts'
@@ -35,7 +36,10 @@ export async function fromChosenProfile(
   return fromProfile(name, [], { region, cloud, files, profiles })
 }
 
-/** The SDK takes an unreadable file for an empty one. That is only right for a home directory that is closed to a service. */
+/** A setting that decides the identity, in a form that the AWS CLI reads and the SDK skips. */
+const withColon = /^[ \t]*((?:aws|credential|external|role|source|sso|web_identity)_\w+)[ \t]*:/im
+
+/** The SDK takes a file that it cannot read or decode for an empty one. That is only right for a home directory that is closed to a service. */
 async function readable(
   variable: string,
   usual: string,
@@ -43,9 +47,15 @@ async function readable(
 ): Promise<string> {
   const file = environment[variable] || join(home, usual)
   if (!environment[variable] && !existsSync(file)) return file
-  await readFile(file).catch(({ code }: NodeJS.ErrnoException) => {
+  const bytes = await readFile(file).catch(({ code }: NodeJS.ErrnoException) => {
     throw new Error(`cannot read ${file} (${code}); check that file and its permissions, or ${variable}`)
   })
+  try {
+    const [, skipped] = withColon.exec(decodeText(bytes)) ?? []
+    if (skipped) throw new SyntaxError(`write "${skipped} = VALUE", without a colon`)
+  } catch (error) {
+    throw new Error(`${file}: ${(error as Error).message}`, { cause: error })
+  }
   return file
 }
 

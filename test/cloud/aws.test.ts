@@ -1,5 +1,5 @@
 import { createHash, createHmac } from 'node:crypto'
-import { mkdirSync } from 'node:fs'
+import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { MockCloud, type Asked } from './mock-cloud.ts'
@@ -429,3 +429,21 @@ test.each<[string | Record<string, string>, string]>([
   expect(await outcome).toContain(error)
   expect(cloud.asked).toEqual([])
 })
+
+test.each<[string, BufferEncoding, string]>([
+  ['[default]\naws_access_key_id: a\naws_secret_access_key: s', 'utf8', 'write "aws_access_key_id = VALUE"'],
+  ['[default]\nROLE_ARN : a', 'utf8', 'write "ROLE_ARN = VALUE"'],
+  ['\uFEFF[default]\naws_access_key_id = a\naws_secret_access_key = s', 'utf16le', 'save it as UTF-8'],
+])(
+  'the credentials file %j in %s is an error, and never selects the next identity',
+  async (text, encoding, error) => {
+    const { cloud, use } = await account()
+    const file = cloud.write('credentials', '')
+    writeFileSync(file, text, encoding)
+    const container = { AWS_CONTAINER_CREDENTIALS_FULL_URI: `${cloud.origin}/role` }
+    const outcome = await use({ ...container, AWS_SHARED_CREDENTIALS_FILE: file })
+    expect(outcome).toContain(`${file}: `)
+    expect(outcome).toContain(error)
+    expect(cloud.asked).toEqual([])
+  },
+)
