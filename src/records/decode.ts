@@ -283,7 +283,6 @@ function shown(value: unknown): string {
   return text.length > shownMax ? `${text.slice(0, shownMax)}…` : text
 }
 
-/** Parses the first value of the text and ignores the rest. */
 function parseBytes(body: Buffer): unknown {
   try {
     return parse(lenientUtf8.decode(body))
@@ -294,6 +293,7 @@ function parseBytes(body: Buffer): unknown {
   }
 }
 
+/** Parses the first value of the text and ignores the rest. */
 function parse(body: string): unknown {
   try {
     return parseMerging(body)

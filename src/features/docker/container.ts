@@ -205,8 +205,7 @@ function portsOf(inspection: Inspection, networkOwner: Inspection): Port[] {
     .toSorted((a, b) => a.number - b.number || compareText(a.protocol, b.protocol))
 }
 
-/** Linux signal numbers, because the engine may run on a different OS than the agent. */
-/** The signals of Linux from 1 to 31, whichever system the agent runs on. */
+/** Linux's signals from 1 to 31, because the engine may run on a different OS than the agent. */
 const signals =
   `HUP INT QUIT ILL TRAP ABRT BUS FPE KILL USR1 SEGV USR2 PIPE ALRM TERM STKFLT CHLD CONT STOP TSTP TTIN TTOU URG XCPU XFSZ
   VTALRM PROF WINCH IO PWR SYS`.split(/\s+/)

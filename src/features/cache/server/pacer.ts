@@ -10,8 +10,6 @@ const perTurn = 64
 /** Sends one message, and returns how many streams have a part in it. */
 type Send = () => number
 
-/** Undefined for `default`. */
-
 /**
  * Limits the rate at which the streams of a server send. A stream that has to wait sends all changes from that time in one message, so more
  * changes make messages longer rather than more frequent.

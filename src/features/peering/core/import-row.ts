@@ -16,7 +16,6 @@ import { nameLengthMax } from './inbox.ts'
 
 export interface ImportPlace {
   readonly peer: string
-  /** Undefined in `default`. */
   readonly namespace: string
   /** Our DNS domains, in lower case and with the longest first. */
   readonly domains: readonly string[]
