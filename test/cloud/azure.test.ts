@@ -127,6 +127,7 @@ test.each<[string, Record<string, string>, string]>([
   ],
   ['tenant_id=t client_id=c', { AZURE_FEDERATED_TOKEN_FILE: devNull }, '(it is empty); check that file'],
   ['', { IDENTITY_HEADER: 'h' }, 'set both IDENTITY_ENDPOINT and IDENTITY_HEADER'],
+  ['', { IDENTITY_ENDPOINT: 'unused' }, 'set both IDENTITY_ENDPOINT and IDENTITY_HEADER'],
 ])('"%s" with %j is an error, and never selects the identity of the host', async (options, broken, error) => {
   const cloud = await MockCloud.start(host, () => ({ access_token: 'of-host' }))
   const { failures } = await cloud.find(

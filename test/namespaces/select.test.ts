@@ -99,6 +99,11 @@ test('the choices are removed, and everything else stays', async () => {
   ])
 })
 
+test.each(['dev', 'default'])('the prefix /ns/%s is removed, so that nobody decides again', async (name) => {
+  const { passed } = await select('beta', `GET /ns/${name}/v1/kv/a`)
+  expect([passed?.namespace, passed?.namedNamespace]).toEqual([name, undefined])
+})
+
 test('a conflict names both places', async () => {
   const { reply } = await select('default', 'PUT /ns/prod/v1/catalog/register', `{"Service":${dev}}`)
   expect(reply.body.toString()).toContain('"prod" in the path and "dev" in the field Service.Namespace')

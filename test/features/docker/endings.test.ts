@@ -79,6 +79,17 @@ test('a crash after a reload is told, although the container restarts at once', 
   expect(await told(agent)).toBe(crashed('exited', 1))
 })
 
+test('a container that restarts after a signal is registered again before the next comparison', async () => {
+  const { engine, agent } = await running()
+  const lists = (): number => engine.asked.filter((path) => path === '/containers/json').length
+  const before = lists()
+  engine.emit('a', 'kill', { signal: '1' })
+  exit(engine, 1)
+  engine.set('a', { labels: { ...labels, SERVICE_ID: 'restarted' } }, 'start')
+  await agent.has('restarted')
+  expect(lists()).toBe(before)
+})
+
 test.each([
   ['SIGTERM', 15],
   ['abrt', 6],

@@ -227,6 +227,22 @@ describe('a SOCKS5 proxy', () => {
     await expect(sent).rejects.toMatchObject({ code: 'ABORT_ERR' })
     await closed
   })
+
+  test('that answers after a request was cancelled is asked nothing more', async () => {
+    const stop = new AbortController()
+    const { promise: next, resolve } = Promise.withResolvers<string>()
+    const late = createServer((socket) => {
+      socket.on('error', () => {}).on('close', () => resolve('closed'))
+      socket.once('data', () => {
+        stop.abort()
+        socket.on('data', () => resolve('asked again')).write(Buffer.from([5, 0]))
+      })
+    })
+    const environment = { HTTP_PROXY: `socks5://${(await listening(late)).address}` }
+    const sent = new HttpClient({ environment }).send({ url: 'http://web.invalid', signal: stop.signal })
+    await expect(sent).rejects.toMatchObject({ code: 'ABORT_ERR' })
+    expect(await next).toBe('closed')
+  })
 })
 
 test('as fetch, it sends forms, returns a Response, and keeps its limits', async () => {
