@@ -52,6 +52,7 @@ function leader() {
     return boundTo(registry.namespace, classified(api))
   }
   const apis = { default: apiOf(root), dev: apiOf(dev) }
+  const listedIn: (readonly string[])[] = []
   const fetchTicket = (namespace: Namespace, name = node.name) =>
     new NodeCatalog({
       clock,
@@ -60,10 +61,12 @@ function leader() {
       node: { ...node, name },
       processSecret: 'secret',
       isStart: true,
+      onListedIn: (namespaces) => void listedIn.push(namespaces),
     }).fetchTicket()
   return {
     apis,
     fetchTicket,
+    listedIn,
     /** With the next host, there is a storm. */
     async startNineHosts(namespace: Namespace = 'default') {
       for (let host = 0; host < 9; host++) await fetchTicket(namespace, `host-${host}`)
@@ -115,6 +118,17 @@ test('a session does not replace a stored node that has another ID than the wait
   })
   await createSession('default')
   expect(stored('default')?.id).toBe(ID)
+})
+
+test('a ticket in default names the other namespaces that have the node', async () => {
+  const { apis, fetchTicket, listedIn } = leader()
+  await fetchTicket('default')
+  const Check = { CheckID: 'serfHealth', Name: 'Serf Health Status', Status: 'passing' }
+  const body = { Node: node.name, ID: node.id, Address: node.address, Check }
+  await ask(apis.dev, 'PUT /v1/catalog/register', { body })
+  await fetchTicket('default')
+  await fetchTicket('dev')
+  expect(listedIn).toEqual([[], ['dev'], []])
 })
 
 /** A whole agent starts in a storm. Its tickets are listed by namespace when they are answered. */

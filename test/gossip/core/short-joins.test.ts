@@ -225,6 +225,25 @@ test("a pool whose server has the address of ours, but another port, is a strang
   expect(newcomer.exchange(stranger, false).refusal).toBe('it knows none of our servers')
 })
 
+test('a fetch is no join, which a server would answer in part again', () => {
+  const { newcomer } = afterShortJoin()
+  expect(newcomer.core.takeEffects().exchanges).toMatchObject([{ join: false }])
+})
+
+test('the short answer of a second server is no failure of the fetch', () => {
+  const { newcomer, s2 } = afterShortJoin()
+  newcomer.exchange(s2, true)
+  expect(newcomer.warnings).toEqual([])
+})
+
+test('after the fetch, an exchange needs none of our servers, and its failure is not logged as that of a fetch', () => {
+  const { newcomer, old } = afterShortJoin()
+  newcomer.exchange(old, false)
+  expect(newcomer.exchange(client('restarted', 13), false).refusal).toBeUndefined()
+  newcomer.core.exchangeFailed(old.address, 'it timed out')
+  expect(newcomer.warnings).toEqual([])
+})
+
 test('a server answers a fetch in full', () => {
   const { newcomer, s2 } = afterShortJoin()
   newcomer.exchange(s2, false)

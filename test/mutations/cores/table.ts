@@ -19,7 +19,8 @@ export const cores: Readonly<Record<string, Core>> = {
   tickets: {
     sources: ['server/leader/{sync-tickets,inventory}', 'api/v1/agent-sync'],
     tests: [
-      'server/leader/{sync-tickets,inventory,returning-nodes,marks,starts}',
+      'server/leader/{sync-tickets,inventory,returning-nodes,marks,namesakes,starts}',
+      'namespaces/server/agent-nodes',
       'server/start-storm',
       'api/agent-sync',
     ],
@@ -37,7 +38,9 @@ export const cores: Readonly<Record<string, Core>> = {
   },
   'host-stream': {
     sources: ['features/cache/server/host-stream'],
-    tests: ['features/cache/{age,interval,neighbours,server,shared-feeds,slow-link,streams}'],
+    tests: [
+      'features/cache/{age,interval,neighbours,own-node,server,shared-feeds,short-path,slow-link,streams}',
+    ],
   },
   'short-joins': {
     sources: ['gossip/core/{pool-fetch,short-joins}'],
