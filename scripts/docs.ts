@@ -14,6 +14,7 @@ import { compareKeys } from '../src/base/order.ts'
 import { clusterFlags, reachFlags } from '../src/cli/agent-api.ts'
 import { backupMetrics } from '../src/cli/backup/metrics.ts'
 import { proxyMetrics } from '../src/features/mesh/proxy/metrics.ts'
+import { formats } from '../src/features/notifications/formats.ts'
 import { commandTable } from '../src/cli/command-table.ts'
 import type { Help } from '../src/cli/command.ts'
 import { declarations } from './api/declarations.ts'
@@ -26,9 +27,16 @@ import { remedies } from './remedies.ts'
 import { settingSections } from './settings-table.ts'
 
 /** Pages with generated parts. */
-export const pages = ['cli', 'conditions', 'configuration', 'endpoints', 'errors', 'limits', 'metrics'].map(
-  (name) => join(import.meta.dirname, `../docs/${name}.md`),
-)
+export const pages = [
+  'cli',
+  'conditions',
+  'configuration',
+  'endpoints',
+  'errors',
+  'limits',
+  'metrics',
+  'reference/alert-templates',
+].map((name) => join(import.meta.dirname, `../docs/${name}.md`))
 
 /** Files that are generated as a whole, by their paths in the repository. */
 export const generatedFiles: ReadonlyMap<string, string> = new Map([
@@ -76,6 +84,7 @@ const generated: Readonly<Record<string, string>> = {
     Object.entries(proxyMetrics).map(([name, { kind, help }]) => [code(name), kind, help]),
   ),
   selectors: listSelectors(),
+  'alert templates': listTemplates(),
 }
 
 /** The page with all generated parts updated. */
@@ -137,6 +146,14 @@ function withoutCommonFlags(flags: FlagTable): FlagTable {
   return Object.fromEntries(
     Object.entries(flags).filter(([, flag]) => !shared.includes(flag) && !hasSetting(flag)),
   )
+}
+
+function listTemplates(): string {
+  return Object.entries(formats)
+    .flatMap(([name, { template }]) =>
+      template ? [`### ${name}`, ['```text', template, '```'].join('\n')] : [],
+    )
+    .join('\n\n')
 }
 
 function listSettings(): string {
