@@ -33,9 +33,9 @@ const inSources = new Set(
 const foreign = new Set(
   [
     'app-shop consul-2 deploy-42 web-80 web-443 web-sidecar-proxy -flag=false',
-    'cni_path consul.grpc_address consul.io outbound_port policy-nomad-tasks service_identity task_identity work_dir',
+    'cni_path consul.grpc_address consul.io outbound_port policy-nomad-tasks service_identity task_identity transparent_proxy work_dir',
     'query-passing spring-boot-starter-actuator spring-cloud-starter-consul-config spring-cloud-starter-consul-discovery spring-retry',
-    '-max-stale=24h -v allow-dup-ip aws-iam consul_sd_configs dpkg-deb py-consul python3-consul2',
+    '-max-stale=24h -v allow-dup-ip aws-iam block_query_wait consul_sd_configs dpkg-deb py-consul python3-consul2',
   ].flatMap((line) => line.split(' ')),
 )
 const declared = [
