@@ -26,6 +26,8 @@ export function describeSelf(sources: SelfSources): AgentSelf {
   const { current, nodeId, pools, locals, server, certificates, leave, reload } = sources
   const { disk, conditions } = sources.resources
   const { config } = current
+  // Clients read it at every start, and it changes only with a reload.
+  let described: { readonly config: AgentConfig; readonly fields: AgentSelf['debugConfig'] } | undefined
   return {
     nodeName: config.nodeName,
     nodeId,
@@ -36,7 +38,9 @@ export function describeSelf(sources: SelfSources): AgentSelf {
       return current.config.nodeMeta
     },
     get debugConfig() {
-      return debugConfigOf(current.config, nodeId)
+      if (described?.config !== current.config)
+        described = { config: current.config, fields: debugConfigOf(current.config, nodeId) }
+      return described.fields
     },
     coordinate: () => (config.coordinates ? pools.lan.coordinate() : undefined),
     stats: () => {
