@@ -5,7 +5,7 @@ import type { Secret } from '../base/secret.ts'
 import { lanTiming, wanTiming } from '../gossip/core/timing.ts'
 import { negated, networks, secret } from './converters.ts'
 import type { Resolver } from './resolver.ts'
-import { rule, setting, type Field, type Resolved } from './setting.ts'
+import { rule, setting, type Field } from './setting.ts'
 
 /** The fields of `gossip_lan` and `gossip_wan`, by their names in the timing of a pool. */
 const timings = {
@@ -126,8 +126,6 @@ export const gossipSettings = {
     convert: positive,
   }),
 }
-
-export type GossipConfig = Resolved<typeof gossipSettings>
 
 /** Whether this node reports its network coordinate to the servers. */
 export const coordinates = setting('disable_coordinates', {

@@ -124,8 +124,6 @@ export const httpSettings = {
   }),
 }
 
-export type HttpConfig = Resolved<typeof httpSettings>
-
 const waitMsMax = setting('max_query_time', {
   kind: 'duration',
   default: '600s',

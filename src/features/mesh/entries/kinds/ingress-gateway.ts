@@ -44,7 +44,6 @@ const ingressDefaults = entryRecord({
   maxConcurrentRequests: field('MaxConcurrentRequests', count),
   passiveHealthCheck: optionalObject('PassiveHealthCheck', passiveHealthCheck),
 })
-export type IngressDefaults = TypeOf<typeof ingressDefaults>
 
 export const ingressGateway = entryRecord({
   ...kindAndName('ingress-gateway'),

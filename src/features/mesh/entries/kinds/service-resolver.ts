@@ -24,7 +24,6 @@ export const resolverSubset = entryRecord({
   filter: omitEmpty('Filter', text),
   onlyPassing: omitEmpty('OnlyPassing', flag),
 })
-export type ResolverSubset = TypeOf<typeof resolverSubset>
 
 const service = {
   service: omitEmpty('Service', text),

@@ -13,7 +13,6 @@ export const serviceSplit = entryRecord({
   requestHeaders: optionalObject('RequestHeaders', headerModifiers),
   responseHeaders: optionalObject('ResponseHeaders', headerModifiers),
 })
-export type ServiceSplit = TypeOf<typeof serviceSplit>
 
 export const serviceSplitter = entryRecord({
   ...kindAndName('service-splitter'),
