@@ -52,7 +52,9 @@ test('no agent loads access control while it is disabled', () => {
 test('a client agent without proxies loads only the declarations of the service mesh', () => {
   const loaded = loadedWith('src/boot/start.ts').filter((file) => file.startsWith('src/features/mesh/'))
   expect(loaded).toContain('src/features/mesh/xds/feature.ts')
-  expect(loaded.filter((file) => !/\/(feature|metrics|paths|routes|settings|versions)\.ts$/.test(file))).toEqual([])
+  expect(
+    loaded.filter((file) => !/\/(feature|metrics|paths|routes|settings|versions)\.ts$/.test(file)),
+  ).toEqual([])
 })
 
 test('a server without proxies loads nothing that serves them', () => {
