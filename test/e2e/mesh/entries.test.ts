@@ -103,13 +103,15 @@ test('intention create and services register print their warnings', async () => 
 })
 
 test.each([
-  ['{\n  "Kind": nope\n}', 'At 2:12'],
+  ['{\n  "Kind": nope\n}', 'At 2:11'],
   ['{\n  "Kind": "mesh"\n  "Name": 1\n}', 'At 3:3'],
   ['{\n  "Kind":', 'At 2:10'],
 ])('broken JSON is refused in one line, with its place: %j', async (text, place) => {
   const broken = join(folder, 'broken.json')
   writeFileSync(broken, text)
-  expect((await config(west.host, 'write', broken)).stderr).toMatch(new RegExp(`^.*\\(${place}\\)\\n$`))
+  expect((await config(west.host, 'write', broken)).stderr).toMatch(
+    new RegExp(`^.*: ${place}: .* in JSON\\n$`),
+  )
 })
 
 test('a file that cannot be read is named, and nothing is written', async () => {
