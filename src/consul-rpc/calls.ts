@@ -11,7 +11,7 @@ import {
   type Value,
 } from '../formats/msgpack/value.ts'
 import type { TurnQueue } from '../base/steps.ts'
-import { holdRequest, parsedFactor } from '../system/held-requests.ts'
+import { holdRequest, parsedBytesOf } from '../system/held-requests.ts'
 import type { MemoryPool } from '../system/memory.ts'
 import { countedBytesMin } from '../system/unread-answers.ts'
 import type { Peer } from '../ports/request.ts'
@@ -122,7 +122,7 @@ export class Calls implements StreamUser {
     this.#timer = undefined
     this.#isAnswering = true
     // A blocking query keeps its arguments for minutes.
-    const held = numberOf(call.args['MinQueryIndex']) > 0 ? holdRequest(parsedFactor * bytes) : undefined
+    const held = numberOf(call.args['MinQueryIndex']) > 0 ? holdRequest(parsedBytesOf(bytes)) : undefined
     const outcome =
       held instanceof Error
         ? { error: `${tooMuch}: ${held.message}` }

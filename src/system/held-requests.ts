@@ -5,13 +5,18 @@
 import type { RegistryError } from '../base/failure.ts'
 import { memory, type Owner, type Release } from './memory.ts'
 
-/** Parsed parameters, such as a filter, take this many times their length. */
-export const parsedFactor = 16
 const freeBytes = 32_768
 /** Bodies up to this size, such as check updates and locks, are never rejected for lack of memory. */
 export const smallBodyBytesMax = 65_536
 /** The heap overhead of each header. */
 const headerBytes = 100
+
+/** Up to this length, parameters are mostly names, and filters are shared between requests. */
+const ordinaryLength = 2_048
+
+/** The memory of parameters once they are parsed. A long filter of short comparisons compiles to over 50 times its length. */
+export const parsedBytesOf = (length: number): number =>
+  16 * Math.min(length, ordinaryLength) + 64 * Math.max(0, length - ordinaryLength)
 
 interface Head {
   readonly method?: string | undefined
@@ -22,7 +27,7 @@ interface Head {
 
 /** The memory that a request from another agent or thread uses while in progress. */
 export function memoryOf({ method = '', path = '', query = '', headers = {} }: Head): number {
-  let bytes = method.length + path.length + parsedFactor * query.length
+  let bytes = method.length + path.length + parsedBytesOf(query.length)
   for (const name in headers) bytes += headerBytes + name.length + (headers[name] as string).length
   return bytes
 }

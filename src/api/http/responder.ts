@@ -12,7 +12,7 @@ import {
   type ClassifiedRequest,
   type RouteFacts,
 } from '../../ports/route.ts'
-import { holdRequest, parsedFactor, smallBodyBytesMax } from '../../system/held-requests.ts'
+import { holdRequest, parsedBytesOf, smallBodyBytesMax } from '../../system/held-requests.ts'
 import type { Release } from '../../system/memory.ts'
 import { RegistryError, failure, failures } from '../../base/failure.ts'
 import { ownPart } from '../../base/own-text.ts'
@@ -213,7 +213,7 @@ export class Responder {
 
 /** Accounts for a long URL and long headers until the response has been sent. Returns an error reply if too many are in progress. */
 function hold({ exchange, path, route, query }: RequestContext): ApiReply | undefined {
-  const headBytes = path.length + parsedFactor * query.length + exchange.headBytes
+  const headBytes = path.length + parsedBytesOf(query.length) + exchange.headBytes
   if (!exchange.classify) return keep(exchange, holdRequest(headBytes))
   const isWatch = route?.isEndless === true || (!route?.isWrite && waitsForNews.test(query))
   exchange.classify(isWatch)
