@@ -337,7 +337,7 @@ test('levels below the floor come from the table of rules, which only the state 
   expect(new Set(used)).toEqual(new Set(Object.keys(ruleLevels)))
 })
 
-test('nothing that an agent loads at startup imports the ASN.1 library', () => {
+test('nothing that an agent loads at startup imports the libraries for ASN.1 or tar', () => {
   const isRoot = /^src\/(?:boot\/[^/]*|features\/.*\/(?:feature|server|tables))\.ts$/
   const loaded = new Set(sources.filter((file) => isRoot.test(file)))
   const importers: string[] = []
@@ -346,7 +346,7 @@ test('nothing that an agent loads at startup imports the ASN.1 library', () => {
       /^(?:import|export) (?!type )[^'=(]*from '([^']+)'/gm,
     )) {
       if (target.startsWith('.')) loaded.add(normalize(join(dirname(file), target)))
-      else if (target.startsWith('@peculiar/')) importers.push(file)
+      else if (/^@peculiar\/|^tar-stream/.test(target)) importers.push(file)
     }
   }
   expect(importers).toEqual([])

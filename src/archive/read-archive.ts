@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto'
 import { buffer } from 'node:stream/consumers'
 import { pipeline } from 'node:stream/promises'
 import { createGunzip } from 'node:zlib'
-import { extract, type Header } from 'tar-stream'
+import type { Header } from 'tar-stream'
 import { failure, type RegistryError } from '../base/failure.ts'
 import { files, type ArchiveMeta } from './archive-meta.ts'
 import { chunkBytes } from './tar.ts'
@@ -32,7 +32,7 @@ export async function openArchive(archive: AsyncIterable<Buffer> | Iterable<Buff
       yield chunk
     }
   }
-  const tar = extract()
+  const tar = (await import('tar-stream')).extract()
   const entries = tar[Symbol.asyncIterator]() as Entries
   // An entry that has failed before it is read only reports that it was destroyed.
   let cause: unknown

@@ -1,5 +1,4 @@
 import { pipeline } from 'node:stream/promises'
-import { pack } from 'tar-stream'
 
 /** Chunk size for compression. Each chunk costs a turn of the event loop, and a log entry during a restore. */
 export const chunkBytes = 65_536
@@ -13,7 +12,7 @@ export interface TarFile {
 
 /** Streams a tar archive whose files only their owner may read. Asks for each file when the one before it is complete. */
 export async function* tarOf(files: AsyncIterable<TarFile>): AsyncGenerator<Buffer> {
-  const archive = pack()
+  const archive = (await import('tar-stream')).pack()
   const fill = async (): Promise<void> => {
     for await (const { content, ...header } of files) {
       const sink = archive.entry({ ...header, mode: 0o600 })
