@@ -8,7 +8,7 @@ import type { Credentials } from '../rpc/credentials.ts'
 import { causeOf, clientOf, Refusals } from '../rpc/refusals.ts'
 
 export interface EntranceParts {
-  readonly credentials: Pick<Credentials, 'settings' | 'incomingOptions' | 'onChange'>
+  readonly credentials: Pick<Credentials, 'settings' | 'incomingOptions' | 'onNewCertificates'>
   readonly log: Logger
   readonly handshakeMs: number
   /** Resolves with the reason why this host cannot connect; undefined if it can. */
@@ -46,7 +46,7 @@ export class ConnectionAcceptor {
       socket.destroy()
       this.#refusals.add(clientOf(socket), causeOf(error))
     })
-    parts.credentials.onChange(() => this.#tls.setSecureContext(this.#options()))
+    parts.credentials.onNewCertificates(() => this.#tls.setSecureContext(this.#options()))
   }
 
   /** `start`: the first bytes. The socket is paused. */

@@ -98,6 +98,7 @@ export class Credentials implements PeerCredentials {
   #incoming: SecureContext | undefined
   #clientAuthority: string | undefined
   readonly #listeners = new Listeners()
+  readonly #certificateListeners = new Listeners()
   readonly #refusals = new Listeners()
   readonly #failures: FailedHandshakes
   readonly #calls: Readonly<Record<PoolName, KeyedCalls | undefined>>
@@ -124,6 +125,11 @@ export class Credentials implements PeerCredentials {
   /** `run` is called when keys or certificates have changed. */
   onChange(run: () => void): () => void {
     return this.#listeners.add(run)
+  }
+
+  /** `run` is called when `incomingOptions` have changed, on which gossip keys have no effect. */
+  onNewCertificates(run: () => void): () => void {
+    return this.#certificateListeners.add(run)
   }
 
   /**
@@ -253,6 +259,7 @@ export class Credentials implements PeerCredentials {
     const { settings, incomingOptions } = this
     this.#configured = settings && createTlsContext(contextOptions(settings))
     this.#incoming = incomingOptions && createTlsContext(incomingOptions)
+    this.#certificateListeners.notify()
   }
 }
 

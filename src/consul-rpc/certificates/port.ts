@@ -21,7 +21,7 @@ interface CertificatePortParts {
   readonly issuer: CertificateIssuer
   /** Handles the usual methods, which callers without a certificate cannot reach. */
   readonly answer: Answer
-  readonly credentials: Pick<Credentials, 'settings' | 'incomingOptions' | 'onChange'>
+  readonly credentials: Pick<Credentials, 'settings' | 'incomingOptions' | 'onNewCertificates'>
   /** Why Consul agents get no certificate now; undefined if they do. */
   readonly refusal: () => string | undefined
   readonly handshakeMs: number
@@ -58,7 +58,7 @@ export class CertificatePort implements OtherProtocol {
       socket.destroy()
       this.#refusals.add(clientOf(socket), causeOf(error))
     })
-    parts.credentials.onChange(() => this.#tls.setSecureContext(this.#options()))
+    parts.credentials.onNewCertificates(() => this.#tls.setSecureContext(this.#options()))
   }
 
   isMeant(first: number): boolean {
