@@ -38,7 +38,6 @@ describe.each([
 ])('with %s', (setting, path) => {
   async function usedMethod(): Promise<[JwtAuth, string]> {
     const [method, token] = [aMethod({ [setting]: issuer.url + path }), await aJwt()]
-    await method.check()
     expect(await outcome(method, token)).toBe('accepted')
     return [method, token]
   }
@@ -178,3 +177,11 @@ test.each([{ _claim_names: { groups: 'src1' } }, { hasgroups: true }])(
     expect(matchingRules(await method.login(await aJwt()), [rule], method, surroundings)).toEqual([rule])
   },
 )
+
+test('a new method with discovery needs an audience, but a stored one without it still works', async () => {
+  const stored = aMethod({ OIDCDiscoveryURL: issuer.url })
+  await expect(stored.check()).rejects.toThrow("'OIDCDiscoveryURL' needs 'BoundAudiences'")
+  expect(await outcome(stored, await issuer.issue({ iss: issuer.url, aud: 'a' }))).toBe('accepted')
+  await aMethod({ OIDCDiscoveryURL: issuer.url, BoundAudiences: ['a'] }).check()
+  await aMethod({ JWKSURL: `${issuer.url}/keys` }).check()
+})

@@ -212,8 +212,11 @@ describe('with a JWT', () => {
   })
 
   test('keys are found by discovery, and only tokens of that issuer count', async () => {
-    await aMethod({ Type: 'jwt', Config: { OIDCDiscoveryURL: issuer.url, ...mappings } })
-    const claims = { sub: 'web', iss: issuer.url }
+    await aMethod({
+      Type: 'jwt',
+      Config: { OIDCDiscoveryURL: issuer.url, BoundAudiences: ['a'], ...mappings },
+    })
+    const claims = { sub: 'web', iss: issuer.url, aud: 'a' }
     expect((await login(await issuer.issue(claims))).status).toBe(200)
     expect((await login(await issuer.issue({ ...claims, iss: 'http://other' }))).text).toContain(
       'a different issuer',

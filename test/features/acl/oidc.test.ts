@@ -446,6 +446,7 @@ describe('the auth method', () => {
     )
     const Config = {
       OIDCDiscoveryURL: provider.url,
+      BoundAudiences: ['proconsul'],
       OIDCClientID: '',
       OIDCClientAssertion: null,
       VerboseOIDCLogging: false,

@@ -52,7 +52,7 @@ export class JwtAuth implements AuthMethod {
   }
 
   async check(): Promise<void> {
-    const { JWKSURL, JWKSCACert, OIDCDiscoveryURL } = this.#settings
+    const { JWKSURL, JWKSCACert, OIDCDiscoveryURL, BoundAudiences } = this.#settings
     const bits = this.#staticKeys.map((key) => key.asymmetricKeyDetails?.modulusLength ?? Infinity)
     if (bits.length > 0 && bits.every((each) => each < rsaBitsMin)) {
       throw authFailure(`error checking JWTValidationPubKeys: ${shortKeyFault(bits[0] ?? 0)}`)
@@ -63,6 +63,12 @@ export class JwtAuth implements AuthMethod {
     } catch (error) {
       const setting = JWKSURL === '' ? 'OIDCDiscoveryURL' : 'JWKSURL'
       throw authFailure(`error checking ${setting}: ${(error as Error).message}`)
+    }
+    // Consul allows this. Methods that are already stored keep working, because a refusal would stop all their logins.
+    if (OIDCDiscoveryURL !== '' && BoundAudiences.length === 0) {
+      throw authFailure(
+        `'OIDCDiscoveryURL' needs 'BoundAudiences', or a JWT that was issued for any other service could log in; list the "aud" of your JWTs, such as ["proconsul"]`,
+      )
     }
   }
 
