@@ -11,5 +11,7 @@ export type AclApi = typeof api
 export function aclHandlers(acl: AclSettings, denials: AclContext['denials']): Handlers<RegistryContext> {
   const deletions: AclContext['deletions'] = new Set()
   const updates: AclContext['updates'] = new Set()
-  return (core) => bindFeatureRoutes(aclRoutes, api, { ...core, acl, denials, deletions, updates })
+  const changesOfRights: AclContext['changesOfRights'] = new Set()
+  return (core) =>
+    bindFeatureRoutes(aclRoutes, api, { ...core, acl, denials, deletions, updates, changesOfRights })
 }

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { aclWorld, managementId, type AclWorld } from '../../support/acl-world.ts'
+import { aclWorld, management, managementId, type AclWorld } from '../../support/acl-world.ts'
 
 /** The only manager has its right from the policy `admin`, through the role `admins`. */
 async function worldWithRole(): Promise<{ world: AclWorld; paths: Record<string, string> }> {
@@ -42,4 +42,20 @@ test('the last manager may change what leaves it the right', async () => {
   const { world, paths } = await worldWithRole()
   const body = { Name: 'renamed', Rules: 'acl = "write" operator = "read"' }
   expect((await world.ask(`PUT ${paths['policy']}`, body)).status).toBe(200)
+})
+
+test.each([
+  ['demote themselves', 'PUT', false],
+  ['demote each other', 'PUT', true],
+  ['delete each other', 'DELETE', true],
+])('of two managers that %s at once, one remains', async (_, method, isCrosswise) => {
+  const world = aclWorld()
+  const created = await world.ask('PUT /v1/acl/token', { Policies: [{ Name: 'global-management' }] })
+  const { AccessorID, SecretID } = created.json as Record<'AccessorID' | 'SecretID', string>
+  const secrets = [management, SecretID]
+  const ids = isCrosswise ? [AccessorID, managementId] : [managementId, AccessorID]
+  const statusesOf = (line: (at: number) => string): Promise<number[]> =>
+    Promise.all(secrets.map(async (secret, at) => (await world.ask(line(at), {}, secret)).status))
+  expect(new Set(await statusesOf((at) => `${method} /v1/acl/token/${ids[at]}`))).toEqual(new Set([200, 400]))
+  expect(await statusesOf(() => 'PUT /v1/acl/token')).toContain(200)
 })

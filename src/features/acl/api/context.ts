@@ -27,6 +27,15 @@ export interface AclContext extends RegistryContext {
   readonly deletions: Set<RecordKey>
   /** The same for updates. */
   readonly updates: Set<RecordKey>
+  /** The changes of tokens, roles and policies that have passed the check for a lockout, but are not yet applied. */
+  readonly changesOfRights: Set<Change>
+}
+
+export interface Change {
+  readonly kind: 'tokens' | 'roles' | 'policies'
+  readonly id: string
+  /** Undefined for a deletion. */
+  readonly data?: AccessData[Change['kind']]
 }
 
 interface RecordKey {

@@ -27,7 +27,7 @@ import type { Call } from '../../../api/call.ts'
 import { read } from '../../../api/reading/registry-context.ts'
 import { visibleToAll } from '../../../api/reading/visibility.ts'
 import { keyRuleWarnings } from './key-rule-warnings.ts'
-import { refuseLockout } from './last-manager.ts'
+import { keepingManager } from './last-manager.ts'
 
 export function listPolicies(context: AclContext, call: Call): Promise<ApiReply> {
   return read(context, call, {
@@ -96,8 +96,11 @@ async function savePolicy(
   const id = existing?.id ?? registry.newId()
   const hash = registry.hashOf(JSON.stringify([name, description, rules, datacenters]))
   const data = { id, name, description, rules, datacenters, hash }
-  if (existing) refuseLockout(context, request, { kind: 'policies', id, data })
-  const reply = await save(context, request, { kind: 'policies', id, data, existing, cas }, policyJson)
+  const write = (): Promise<ApiReply> =>
+    save(context, request, { kind: 'policies', id, data, existing, cas }, policyJson)
+  const reply = await (existing
+    ? keepingManager(context, request, { kind: 'policies', id, data }, write)
+    : write())
   return withWarnings(reply, [...warnings, ...(await warningsForPolicy(context, data))])
 }
 
@@ -156,6 +159,7 @@ export const deletePolicy = inPrimary(async (context, { request, rest }) => {
   if (builtIn) throw refusal(`Delete operation not permitted on the builtin ${builtIn.name} policy`)
   if ([hostsPolicyId, serversPolicyId].includes(policy.id))
     throw refusal(`The agents of this cluster need the policy ${policy.name}; change its rules instead`)
-  refuseLockout(context, request, { kind: 'policies', id: policy.id })
-  return remove(context, request, 'policies', policy.id)
+  return keepingManager(context, request, { kind: 'policies', id: policy.id }, () =>
+    remove(context, request, 'policies', policy.id),
+  )
 })

@@ -8,7 +8,7 @@ import type { RoleRecord } from '../../../state/access.ts'
 import type { Query } from '../../../state/reader.ts'
 import { deletes, inPrimary, missing, orNotFound, refusal, save, type AclContext } from './context.ts'
 import { checkedGrants } from './grants.ts'
-import { refuseLockout } from './last-manager.ts'
+import { keepingManager } from './last-manager.ts'
 import { nameOf, withNames } from './names.ts'
 import { warningsForRole } from './displacement-warnings.ts'
 import { withWarnings } from '../../../api/replies.ts'
@@ -74,14 +74,16 @@ export const writeRole = inPrimary(async (context, { request, rest }) => {
   const id = existing?.id ?? registry.newId()
   const hash = registry.hashOf(JSON.stringify([name, description, grants]))
   const data = { id, name, description, ...grants, hash }
-  if (existing) refuseLockout(context, request, { kind: 'roles', id, data })
-  const reply = await save(context, request, { kind: 'roles', id, data, existing }, (role) =>
-    roleJson(role, nameOf(access)),
-  )
+  const write = (): Promise<ApiReply> =>
+    save(context, request, { kind: 'roles', id, data, existing }, (role) => roleJson(role, nameOf(access)))
+  const reply = await (existing
+    ? keepingManager(context, request, { kind: 'roles', id, data }, write)
+    : write())
   return withWarnings(reply, await warningsForRole(context, data))
 })
 
-export const deleteRole = inPrimary((context, call) => {
-  refuseLockout(context, call.request, { kind: 'roles', id: call.rest })
-  return deletes('roles', { noun: 'role', id: 'role ID' })(context, call)
-})
+export const deleteRole = inPrimary((context, call) =>
+  keepingManager(context, call.request, { kind: 'roles', id: call.rest }, async () =>
+    deletes('roles', { noun: 'role', id: 'role ID' })(context, call),
+  ),
+)

@@ -26,7 +26,7 @@ import {
   save,
   type AclContext,
 } from './context.ts'
-import { refuseLockout } from './last-manager.ts'
+import { keepingManager } from './last-manager.ts'
 import { nameOf, withNames } from './names.ts'
 import { changedToken, isExpired, newToken } from './token-data.ts'
 import { expandedToken } from './token-expanded.ts'
@@ -182,8 +182,9 @@ export async function writeToken(context: AclContext, call: Call): Promise<ApiRe
   }
   if (verb) return saveToken(context, call.request, copyOf(context, token, body.Description))
   const data = changedToken(body, token, registry)
-  refuseLockout(context, call.request, { kind: 'tokens', id, data })
-  return saveToken(context, call.request, data, token)
+  return keepingManager(context, call.request, { kind: 'tokens', id, data }, () =>
+    saveToken(context, call.request, data, token),
+  )
 }
 
 function copyOf({ registry }: AclContext, token: TokenRecord, description: string): TokenData {
@@ -227,6 +228,8 @@ export async function deleteToken(context: AclContext, call: Call): Promise<ApiR
   if (token.secretId === tokenOf(request)) {
     throw refusal("Deletion of the request's authorization token is not permitted")
   }
-  await markDeleted(context.registry, [token])
-  return remove(context, request, 'tokens', token.accessorId)
+  return keepingManager(context, request, { kind: 'tokens', id }, async () => {
+    await markDeleted(context.registry, [token])
+    return remove(context, request, 'tokens', token.accessorId)
+  })
 }
