@@ -12,15 +12,17 @@ import { runWith, type Outcome } from './fake-environment.ts'
 
 let world: AclWorld
 let folder: string
+let defaultPolicy: 'allow' | 'deny'
 const agent = createServer(async (request, response) => {
   const [line, secret] = [`${request.method} ${request.url}`, request.headers['x-consul-token'] as string]
   const { status, headers, body } = await world.ask(line, (await buffer(request)).toString(), secret)
-  response.writeHead(status, headers).end(body)
+  response.writeHead(status, { ...headers, 'X-Consul-Default-Acl-Policy': defaultPolicy }).end(body)
 })
 
 beforeAll(() => new Promise<void>((resolve) => void agent.listen(0, '127.0.0.1', resolve)))
 afterAll(() => agent.close().closeAllConnections())
 beforeEach(() => {
+  defaultPolicy = 'deny'
   world = aclWorld()
   world.nowMs = Date.now()
   folder = mkdtempSync(join(tmpdir(), 'proconsul-grant-'))
@@ -242,4 +244,21 @@ test.each([
   expect([words.length, readdirSync(folder)]).toEqual([4, []])
   expect(await acl(words.slice(1))).toMatchObject({ code: 0 })
   expect(await write()).toBe(200)
+})
+
+test('where the default policy allows a write, granting a read does not take it away', async () => {
+  defaultPolicy = 'allow'
+  world = aclWorld({ defaultPolicy })
+  const secret = await secretFor('shop')
+  const bare = (await world.ask('PUT /v1/acl/token', {})).json as Record<'AccessorID' | 'SecretID', string>
+  for (const target of ['shop', `-accessor-id=${bare.AccessorID}`]) {
+    expect(await acl(`grant ${target} -read-keys=flags/`)).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining('may already write there, and the rule key_prefix "flags/"'),
+    })
+    expect((await acl(`grant ${target} -write-keys=carts/`)).code).toBe(0)
+  }
+  for (const each of [secret, bare.SecretID]) expect(await statusOf(each, 'PUT /v1/kv/flags/a', {})).toBe(200)
+  await edit((rules) => `${rules}key_prefix "vault/" { policy = "deny" }\n`)
+  expect((await acl('grant shop -read-keys=vault/shop/')).code).toBe(0)
 })

@@ -19,12 +19,16 @@ export interface Grant {
   readonly cli: CliEnvironment
   /** Selects the primary datacenter. A replica of the policy may be old, and has indexes of its own. */
   readonly inPrimary: { readonly dc?: string }
+  /** Whether a request that matches no rule is allowed. */
+  readonly allowsByDefault: boolean
   readonly policyName: string
   readonly mark: string
   readonly namespace: string | undefined
   /** Only for a new policy, so that a rule that someone has removed stays away. */
   readonly basic: readonly Right[]
   readonly wanted: readonly Right[]
+  /** Only for a grant to one token. */
+  readonly accessorId?: string
   /** The other policies of the token, for a grant to one token. */
   readonly others: readonly NamedPolicy[]
 }
@@ -57,20 +61,46 @@ export async function planOf(grant: Grant): Promise<Plan> {
     throw new CliError(
       `A block for ${namespace} would take away the rights of the block ${labelText(closest)} there; add the right to that block instead`,
     )
-  if (before) await refuseNarrowing(grant, before, rules)
+  const change = {
+    before: parsed(before ?? noPolicy),
+    after: parsed({ ...(before ?? noPolicy), Rules: rules }),
+  }
+  for (const [id, ofToken] of await affectedTokens(grant, before)) refuseNarrowing(grant, change, id, ofToken)
   return { before, rules }
 }
 
+const noPolicy: PolicyText = { ID: '', Name: '', Rules: '' }
+
+/** The tokens that the new rules will apply to, each with its other policies. */
+async function affectedTokens(
+  grant: Grant,
+  before: Policy | undefined,
+): Promise<ReadonlyMap<string, readonly NamedPolicy[]>> {
+  if (before) return otherPoliciesByToken(grant, before)
+  return new Map(grant.accessorId === undefined ? [] : [[grant.accessorId, grant.others]])
+}
+
 /** The tokens of an application may have further policies, and a longer prefix here would decide instead of theirs. */
-async function refuseNarrowing(grant: Grant, before: Policy, Rules: string): Promise<void> {
-  const change = { before: parsed(before), after: parsed({ ...before, Rules }) }
-  for (const [id, others] of await otherPoliciesByToken(grant, before)) {
-    const rule = narrowedRule(change, others, grant.namespace ?? defaultNamespace)
-    if (rule)
-      throw new CliError(
-        `The new rules would take rights from the token ${id}, which also has the rule ${ruleText(rule)}; grant that access too, or give the right to one token with -accessor-id`,
-      )
-  }
+function refuseNarrowing(
+  { namespace, wanted, allowsByDefault }: Grant,
+  change: Record<'before' | 'after', NamedPolicy>,
+  id: string,
+  others: readonly NamedPolicy[],
+): void {
+  const rule = narrowedRule(change, others, namespace ?? defaultNamespace)
+  if (rule)
+    throw new CliError(
+      `The new rules would take rights from the token ${id}, which also has the rule ${ruleText(rule)}; grant that access too, or give the right to one token with -accessor-id`,
+    )
+  const mayWrite = (right: Right, own: NamedPolicy): boolean =>
+    explain({ ...right, access: 'write', namespace }, [own, ...others], 'allow').allowed
+  const limit =
+    allowsByDefault &&
+    wanted.find((right) => mayWrite(right, change.before) && !mayWrite(right, change.after))
+  if (limit)
+    throw new CliError(
+      `With default_policy = "allow", the token ${id} may already write there, and the rule ${ruleText(limit)} would end that; grant write access, or prepare for "deny" with acl.trial`,
+    )
 }
 
 /** In each round at least one of the parallel runs succeeds. */

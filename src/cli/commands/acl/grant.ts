@@ -62,8 +62,7 @@ async function run(call: GrantCall): Promise<number> {
   const asked = flagGroups(given)
   const name = checkedName(call, asked)
   const basic = name === undefined ? [] : basicGroups(name)
-  const { accessorId, ...target } = await targetOf(call, name)
-  const grant = { ...target, basic: rightsOf(basic), wanted: rightsOf(asked) }
+  const grant = { ...(await targetOf(call, name)), basic: rightsOf(basic), wanted: rightsOf(asked) }
   for (const warning of warningsFor(given)) cli.printError(`Warning: ${warning}`)
   if (given['dry-run']) {
     cli.print((await planOf(grant)).rules)
@@ -76,7 +75,7 @@ async function run(call: GrantCall): Promise<number> {
     say('The token already has a rule for each of these rights.')
     return reportOverridden(grant, { ID: '', Name: grant.policyName, Rules: '' }, asked)
   }
-  if (accessorId !== undefined) await attach(grant, accessorId, policy)
+  if (grant.accessorId !== undefined) await attach(grant, grant.accessorId, policy)
   const groups = before ? asked : [...basic, ...asked]
   const code = await reportOverridden(grant, policy, groups)
   say(summary(grant, { before, policy, groups: code === 0 ? groups : [] }))
@@ -114,7 +113,7 @@ function checkedName({ flags: given, args }: GrantCall, asked: readonly Group[])
   return name
 }
 
-type Target = Omit<Grant, 'basic' | 'wanted'> & { readonly accessorId?: string }
+type Target = Omit<Grant, 'basic' | 'wanted'>
 
 async function targetOf(
   { api: asGiven, cli, flags: given }: GrantCall,
@@ -123,8 +122,11 @@ async function targetOf(
   // Policies and tokens belong to no namespace. This also finds out whether the agent has a default one.
   const api = await inDefaultNamespace(asGiven)
   const { namespace } = asGiven
-  const { SourceDatacenter } = await api.call('GET /v1/acl/replication')
-  const common = { api, cli, namespace, inPrimary: SourceDatacenter ? { dc: SourceDatacenter } : {} }
+  const { json, headers } = await api.send('GET /v1/acl/replication')
+  const { SourceDatacenter } = json()
+  const inPrimary = SourceDatacenter ? { dc: SourceDatacenter } : {}
+  const allowsByDefault = headers['x-consul-default-acl-policy'] === 'allow'
+  const common = { api, cli, namespace, inPrimary, allowsByDefault }
   if (name !== undefined)
     return {
       ...common,
