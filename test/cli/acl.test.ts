@@ -335,6 +335,19 @@ describe('requests of the commands', () => {
     },
   )
 
+  test.each(['create -name=a', `update -id=${policyId}`])(
+    'policy %s refuses an empty file, but not empty rules',
+    async (words) => {
+      const file = join(folder, 'empty.hcl')
+      writeFileSync(file, '\n')
+      const args = ['acl', 'policy', ...words.split(' ')]
+      expect((await run(...args, `-rules=@${file}`)).stderr).toContain(`${file} is empty`)
+      expect(agent.asked.filter((line) => line.startsWith('PUT'))).toEqual([])
+      await run(...args, '-rules=')
+      expect(sent()).toMatchObject({ Rules: '' })
+    },
+  )
+
   test('a policy keeps properties without a flag, or loses them with -no-merge', async () => {
     const change = ['acl', 'policy', 'update', `-id=${policyId}`, '-name=new']
     await run(...change)

@@ -1,6 +1,7 @@
 import type { Policy, PolicyInput, PolicySummary } from '../../../../sdk/src/gen/api.ts'
 import type { FlagTable } from '../../../config/flags.ts'
 import { CliError } from '../../cli-error.ts'
+import type { CliEnvironment } from '../../environment.ts'
 import { callAndWarn } from '../../warnings.ts'
 import { readText } from '../kv-put.ts'
 import { recordCommand } from './record-command.ts'
@@ -34,6 +35,14 @@ const content = {
   },
 } as const satisfies FlagTable
 
+/** A step of a pipeline that fails leaves an empty file, and an update with it would erase every rule, including each deny. */
+async function readRules(source: string | undefined, cli: CliEnvironment): Promise<string> {
+  const rules = await readText(source, cli)
+  if (rules.trim() !== '' || !(source === '-' || source?.startsWith('@'))) return rules
+  const name = source === '-' ? 'the input' : source.slice(1)
+  throw new CliError(`Cannot read rules: ${name} is empty; for a policy without rules, pass -rules=''`)
+}
+
 export const policyCreate = recordCommand({
   purpose: 'Creates a policy.',
   usage: '-name=NAME [flags]',
@@ -49,7 +58,7 @@ export const policyCreate = recordCommand({
       Name: flags.name,
       Description: flags.description ?? '',
       Datacenters: flags['valid-datacenter'],
-      Rules: await readText(flags.rules, cli),
+      Rules: await readRules(flags.rules, cli),
     }
     return callAndWarn({ api, cli }, 'PUT /v1/acl/policy', { body })
   },
@@ -78,7 +87,7 @@ export const policyUpdate = recordCommand({
       Name: flags.name ?? Name,
       Description: flags.description ?? Description,
       Datacenters: flags['valid-datacenter'] ?? Datacenters,
-      Rules: flags.rules === undefined ? Rules : await readText(flags.rules, cli),
+      Rules: flags.rules === undefined ? Rules : await readRules(flags.rules, cli),
     }
     return callAndWarn({ api, cli }, 'PUT /v1/acl/policy/{id}', {
       path: { id: before.ID },
