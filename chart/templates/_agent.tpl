@@ -96,11 +96,12 @@ switch access control off. This drops the first and refuses the second.
 {{- mergeOverwrite $config $own | toPrettyJson | replace "$$" "$$$$" }}
 {{- end }}
 
-{{/* Not empty if the servers have ACLs, but no key or certificate that the chart can see. Then any pod could join as a server, and get all data. */}}
+{{/* Not empty if the servers have ACLs, but the chart sees neither a key nor a demand for certificates. Then any pod could join as a server, and get all data. */}}
 {{- define "proconsul.admitsStrangers" }}
 {{- $config := include "proconsul.config" (list . "servers") | fromJson }}{{ $tls := $config.tls | default dict }}
 {{- $hasCertificate := or $config.cert_file ($tls.defaults).cert_file ($tls.internal_rpc).cert_file }}
-{{- if and ($config.acl).enabled (not $config.encrypt) (not $hasCertificate) }}yes{{ end }}
+{{- $verifies := dig "internal_rpc" "verify_incoming" (or $config.verify_incoming_rpc (dig "defaults" "verify_incoming" $config.verify_incoming $tls)) $tls }}
+{{- if and ($config.acl).enabled (not $config.encrypt) (not .Values.secrets.serverTls) (not (and $hasCertificate $verifies)) }}yes{{ end }}
 {{- end }}
 
 {{/* The template of a pod. */}}

@@ -22,6 +22,7 @@
 {{- else if and $hasServers (not $secrets.serverConfig) (include "proconsul.admitsStrangers" .) }}
   {{- fail (print
     "secrets.gossipKey is missing: with ACLs but neither a gossip key nor secrets.serverTls, any pod can join as a server, and gets all data and tokens. "
+    "A cert_file of your own prevents that only with verify_incoming. "
     "Run `kubectl create secret generic gossip --from-literal=key=\"$(proconsul keygen)\"`, and set secrets.gossipKey=gossip. "
     "A running cluster needs three upgrades, each complete on all agents: "
     "(1) add the key, with encrypt_verify_incoming and encrypt_verify_outgoing false in servers.config and clients.config; "

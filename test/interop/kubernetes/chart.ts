@@ -289,6 +289,17 @@ export function testChart(apiServer: () => ApiServer): void {
     )
   })
 
+  const withAcls = (config: object): object => ({ secrets: { firstToken: 'first' }, servers: { config } })
+
+  test.each([
+    { cert_file: 'a', verify_incoming: true },
+    { cert_file: 'a', verify_incoming_rpc: true },
+    { tls: { defaults: { cert_file: 'a', verify_incoming: true } } },
+    { tls: { internal_rpc: { cert_file: 'a', verify_incoming: true } } },
+  ])('with %j, ACLs need no gossip key', (config) => {
+    expect(() => render({ ...least, ...withAcls(config) })).not.toThrow()
+  })
+
   test.each([
     [
       { secrets: { firstToken: 'first' }, servers: { config: { acl: [{ down_policy: 'deny' }] } } },
@@ -315,6 +326,15 @@ export function testChart(apiServer: () => ApiServer): void {
     [{ logins: true }, 'logins needs access control'],
     [{ secrets: { firstToken: 'first' } }, /secrets.gossipKey is missing.*A running cluster needs three/],
     [{ servers: { config: { acl: { enabled: true } } } }, 'secrets.gossipKey is missing'],
+    [withAcls({ cert_file: 'a' }), 'only with verify_incoming'],
+    [
+      withAcls({ tls: { defaults: { cert_file: 'a' }, https: { verify_incoming: true } } }),
+      'only with verify_incoming',
+    ],
+    [
+      withAcls({ cert_file: 'a', verify_incoming: true, tls: { internal_rpc: { verify_incoming: false } } }),
+      'only with verify_incoming',
+    ],
     [{ servers: { replicas: 2 } }, /servers.replicas/],
     [{ sync: { nodes: 'k8s' } }, 'nodes'],
     [{ clients: { enabled: true }, secrets: { firstToken: 'first' } }, 'secrets.agentToken is missing'],
