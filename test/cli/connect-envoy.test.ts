@@ -128,6 +128,17 @@ test.each([
   expect(stderr.includes('add -envoy-ready-bind-address')).toBe(!TCP)
 })
 
+test('an API gateway is not registered if its check would reach whatever else has its admin port', async () => {
+  const other = new RecordedAgent({})
+  await other.start()
+  onTestFinished(() => other.stop())
+  const { asked, stderr } = await envoy(
+    `-bootstrap=false -envoy-binary=${process.execPath} -gateway=api -register -admin-bind=${other.address}`,
+  )
+  expect(stderr).toContain(`cannot open its admin port ${other.address} (EADDRINUSE)`)
+  expect(asked.filter((line) => line.startsWith('PUT'))).toEqual([])
+})
+
 test('-register registers the gateway with its check and its addresses', async () => {
   const { asked } = await envoy(
     '-gateway=ingress -register -service=in -address=198.51.100.4:80 -bind-address=lan=0.0.0.0:8080',

@@ -19,12 +19,13 @@ import {
   gatewayRegistration,
   type EnvoyPlaces,
 } from './gateway.ts'
-import { becomeEnvoy, checkVersion, findEnvoy } from './launch.ts'
+import { becomeEnvoy, checkVersion, expectFreeAdminPort, findEnvoy } from './launch.ts'
 import { readBootstrapConfig } from './proxy-config.ts'
 import { expectDefaultNamespace } from '../../../namespaces.ts'
 
 interface Context {
   readonly flags: EnvoyFlags
+  readonly args: readonly string[]
   readonly api: AgentApi
   readonly cli: CliEnvironment
 }
@@ -40,7 +41,7 @@ export const envoy = agentCommand({
   flags: envoyFlags,
   errorPrefix: 'Error configuring Envoy',
   async run({ flags, args, api, cli }) {
-    const context: Context = { flags, api, cli }
+    const context: Context = { flags, args, api, cli }
     const kind = gatewayKind(flags)
     await expectDefaultNamespace(api, 'the service mesh')
     const program = flags.bootstrap ? undefined : findEnvoy(flags['envoy-binary'] || 'envoy', cli.environment)
@@ -60,10 +61,12 @@ function summary({ proxyId, agent: { place, tls }, admin }: Bootstrap): string {
 }
 
 async function describe(kind: string | undefined, context: Context): Promise<Bootstrap> {
-  const { flags, api, cli } = context
+  const { flags, args, api, cli } = context
   // Bad flags must not leave a registration behind.
   const prometheus = prometheusOf(flags)
   const admin = await resolveAddress('-admin-bind', flags['admin-bind'] ?? 'localhost:19000')
+  // Envoy would exit, and the gateway's check would pass against the other Envoy that has this port.
+  if (kind === 'api-gateway' && flags.register && !flags.bootstrap) await expectFreeAdminPort(admin, args)
   const agent = await findAgentPort(flags, api, cli)
   const proxy = await readProxy(await chooseId(kind, { admin, agent: agent.place }, context), api)
   return {

@@ -1,8 +1,11 @@
 /** Replaces this process with Envoy, so that signals and the exit code are Envoy's, and no Node.js stays in memory. */
 import { spawnSync } from 'node:child_process'
+import { once } from 'node:events'
 import { accessSync, closeSync, constants, openSync, statSync, unlinkSync, writeSync } from 'node:fs'
+import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { delimiter, join, resolve } from 'node:path'
+import { formatAddress, type Address } from '../../../../base/address.ts'
 import { makeBlocking } from '../../../../system/node-internals/sockets.ts'
 import { forPrograms } from '../../../../system/application-variables.ts'
 import { envoyVersions } from '../../../../features/mesh/xds/versions.ts'
@@ -39,6 +42,18 @@ export function checkVersion(program: string): string | undefined {
   const [newest, oldest] = [envoyVersions[0], envoyVersions.at(-1)]
   if (minor(version) >= minor(oldest) && minor(version) <= minor(newest)) return undefined
   return `Envoy ${version} is outside the tested range, ${oldest} to ${newest}; starting it anyway`
+}
+
+export async function expectFreeAdminPort(admin: Address, args: readonly string[]): Promise<void> {
+  // In a hot restart, the new Envoy takes the port over from the old one.
+  if (args.some((word) => word.startsWith('--restart-epoch'))) return
+  const probe = createServer().listen(admin)
+  await once(probe, 'listening').catch((error: NodeJS.ErrnoException) => {
+    throw new CliError(
+      `Envoy cannot open its admin port ${formatAddress(admin)} (${error.code}); give each Envoy on a host its own -admin-bind`,
+    )
+  })
+  await once(probe.close(), 'close')
 }
 
 /** Envoy's shared memory for hot restarts allows only one Envoy on a host. */
