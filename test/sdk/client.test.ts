@@ -175,3 +175,13 @@ test.each(["register({ name: 'web', address: '127.0.0.1', port: 80, check() {} }
     expect(stdout).toBe('done\n')
   },
 )
+
+test('tags narrow a list of checks, together with a filter', async () => {
+  const { client, requests } = await agentWith([json([])])
+  const options = { tags: ['v1', 'a b'], filter: 'Node == a or Node == b' }
+  await client.health.checks('web', options)
+  await client.health.state('critical', options)
+  const filter = '(Node == a or Node == b) and "v1" in ServiceTags and "a b" in ServiceTags'
+  const sent = requests.map((line) => new URLSearchParams(line.split('?')[1]).get('filter'))
+  expect(sent).toEqual([filter, filter])
+})

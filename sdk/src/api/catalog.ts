@@ -46,6 +46,14 @@ const byNodeMeta = ({ nodeMeta = {} }: ServiceOptions) => ({
 const byNode = (options: ServiceOptions) => ({ near: options.near, ...byNodeMeta(options) })
 const narrowed = (options: ServiceOptions) => ({ tag: options.tags, ...byNode(options) })
 
+/** The endpoints for checks have no parameter for tags. */
+function withTagFilter(options: ServiceOptions): ReadOptions {
+  const { tags = [], filter } = options
+  if (tags.length === 0) return options
+  const tests = tags.map((tag) => `${JSON.stringify(tag)} in ServiceTags`)
+  return { ...options, filter: [...(filter ? [`(${filter})`] : []), ...tests].join(' and ') }
+}
+
 /** Selects overrides: those of a node, of one instance on it, or of a service. */
 export interface OverrideSelection {
   readonly node?: string | undefined
@@ -278,7 +286,7 @@ export class Health extends Endpoints {
     return this.read('GET /v1/health/checks/{service}', {
       path: { service },
       query: byNode(options),
-      options,
+      options: withTagFilter(options),
     })
   }
 
@@ -288,7 +296,11 @@ export class Health extends Endpoints {
   }
 
   state(state: Status | 'any', options: ServiceOptions = {}): Read<readonly Check[]> {
-    return this.read('GET /v1/health/state/{state}', { path: { state }, query: byNode(options), options })
+    return this.read('GET /v1/health/state/{state}', {
+      path: { state },
+      query: byNode(options),
+      options: withTagFilter(options),
+    })
   }
 
   /** Health changes, newest first. Only in Proconsul. */
