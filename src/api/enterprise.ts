@@ -1,4 +1,4 @@
-/** Rejects partitions in the same way as Consul's Community Edition, and namespaces that no agent has selected. */
+/** Rejects partitions and sameness groups, as Consul's Community Edition does, and namespaces that no agent has selected. */
 import { badRequest, failure } from '../base/failure.ts'
 import { defaultNamespace } from '../domain/namespace.ts'
 import type { ClassifiedRequest } from '../ports/route.ts'
@@ -20,6 +20,10 @@ export function refuseEnterprise(request: ClassifiedRequest, query: QueryString)
     const reason = `this request names the namespace ${JSON.stringify(named.slice(0, 80))}, but came through an agent that has no namespaces, such as Consul; send it to a Proconsul agent, or name none`
     throw failure('namespace.unsupported', { reason })
   }
+  if (query.first('sameness-group') || query.first('sg'))
+    throw badRequest(
+      'sameness groups are a Consul Enterprise feature; remove the parameter, and fail over with a prepared query',
+    )
   const partition = query.first('partition')
     ? 'query parameter: "partition"'
     : headers['x-consul-partition'] && 'header: "X-Consul-Partition"'

@@ -26,6 +26,11 @@ test.each([
     400,
     'Invalid query parameter: "partition" - Partitions are a Consul Enterprise feature; remove it, and separate environments with namespaces',
   ],
+  [
+    'GET /v1/health/service/a?sameness-group=x',
+    400,
+    'sameness groups are a Consul Enterprise feature; remove the parameter, and fail over with a prepared query',
+  ],
   ['GET /v1/kv/a?ns=', 404, ''],
   ['GET /v1/status/leader?ns=x', 200, '"127.0.0.1:8300"'],
   ['GET /v1/query?ns=x', 400, fromConsul],
