@@ -85,11 +85,19 @@ function failuresElsewhere(own: string, all: readonly NamespaceSummary[]): reado
     })
 }
 
-const urgency = ({ State }: Timeline): number => serviceStates.findIndex((each) => each === State)
+/** The servers call a service flapping even during an outage, which is the more urgent news. */
+function stateOf({ State, Status, OutageSince }: Timeline): string {
+  if (State !== 'flapping' || OutageSince === undefined) return State
+  return Status === '' ? 'gone' : 'down'
+}
 
-function rowOf({ ServiceName, State, StateSince, Instances, Gone }: Timeline): string[] {
+const urgency = (row: Timeline): number => serviceStates.findIndex((each) => each === stateOf(row))
+
+function rowOf(row: Timeline): string[] {
+  const { ServiceName, State, StateSince, Instances, Gone } = row
+  const state = stateOf(row) === State ? State : `${stateOf(row)}, ${State}`
   const cause = Gone ? outputLine(`${Gone.Cause} on ${Gone.Node}${endingDetail(Gone)}`) : ''
-  return [ServiceName, State, StateSince, `${Instances?.Healthy} of ${Instances?.Total}`, cause]
+  return [ServiceName, state, StateSince, `${Instances?.Healthy} of ${Instances?.Total}`, cause]
 }
 
 function endingDetail({ ExitCode, Output }: NonNullable<Timeline['Gone']>): string {
