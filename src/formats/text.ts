@@ -1,9 +1,13 @@
+const notUtf8 = 'this is not UTF-8 text; save it as UTF-8'
+
 /** Drops a byte-order mark. Throws a `SyntaxError` for other encodings, because a guess could corrupt names and passwords. */
 export function decodeText(bytes: Uint8Array): string {
+  // Without a byte-order mark, ASCII in UTF-16 is also valid UTF-8, with a NUL beside each character.
+  if (bytes.length > 1 && (bytes[0] === 0) !== (bytes[1] === 0)) throw new SyntaxError(notUtf8)
   try {
     return new TextDecoder('utf-8', { fatal: true }).decode(bytes)
   } catch {
-    throw new SyntaxError('this is not UTF-8 text; save it as UTF-8')
+    throw new SyntaxError(notUtf8)
   }
 }
 

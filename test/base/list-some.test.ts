@@ -9,3 +9,7 @@ test.each([
 ])('the items %j are listed as %j', (items, text) => {
   expect(listSome(items.split(''))).toBe(text)
 })
+
+test('a large count has a thousands separator', () => {
+  expect(listSome(Array<string>(1_235).fill('a'), 1)).toBe('a and 1,234 more')
+})

@@ -116,7 +116,7 @@ describe('files', () => {
     [
       'UTF-16 without a mark',
       Buffer.from('node_name = "a"', 'utf16le'),
-      String.raw`At 1:2: expected = or {, got "\u0000"`,
+      'this is not UTF-8 text; save it as UTF-8',
     ],
     [
       'Latin-1',

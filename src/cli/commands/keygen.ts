@@ -8,17 +8,18 @@ import { writeSecretFile } from '../new-file.ts'
 const gossipKeyBytes = 32
 
 const flags = {
-  cluster: { kind: 'boolean', help: 'Generate a cluster key instead of a gossip key' },
+  cluster: { kind: 'boolean', help: 'Generate a cluster key instead of a key for gossip or backups' },
   out: { kind: 'text', value: 'FILE', help: 'Write the key to this new file (default: standard output)' },
 } as const satisfies FlagTable
 
 export const keygen: Command = {
   help: {
-    purpose: 'Generates a cluster key, which secures a whole cluster, or a key for gossip encryption only.',
+    purpose: 'Generates a cluster key, which secures a whole cluster, or a key for gossip or backups.',
     usage: '[flags]',
     examples: [
       ['For the -cluster-key-file flag of every server', '-cluster -out=cluster.key'],
       ['For the -encrypt flag of every agent', ''],
+      ['For the -encryption-key-file flag of snapshot agent', '-out=backup.key'],
     ],
     flags: { 'Flags of this command': flags },
   },
