@@ -4,6 +4,7 @@ import { CliError } from '../cli-error.ts'
 
 const address = /^([a-z]+:\/\/)?(\[[^\]]*\]|[^:/]*)(:\d+)?(\/.*)?$/is
 const beforeScheme = /,(?= *[a-z]+:\/\/)/i
+const nameAndPassword = /^([a-z]+:\/\/)?[^:/[]*:\d/i
 const loginWithoutPassword = /^[^:]*@/
 
 export function separate(typed: readonly string[]): readonly string[] {
@@ -25,6 +26,8 @@ function addressesIn(list: string): string[] {
     const text = pieces.slice(start, at + 1).join(',')
     const found = withoutLogin(text.trim())
     if (at < lastLoginAt && !address.test(found)) continue
+    const mayBeginLogin = at < lastLoginAt && !text.includes('@') && nameAndPassword.test(text)
+    if (mayBeginLogin) throw ambiguous()
     addresses.push(found)
     start = at + 1
   }
