@@ -100,7 +100,7 @@ describe('peering', () => {
     expect(situationsIn(peering.planOf(seedOfCi, true))).toEqual(Object.keys(situations))
   })
 
-  test.each([[seedOfCi, true], ...ifFull([2279, true], [1, false], [4, false])] as const)(
+  test.each([[seedOfCi, true], ...ifFull([2279, true], [1, false], [4, false], [154_139, false])] as const)(
     'every reader agrees with the model with seed %i, ACLs: %s',
     async (seed, hasAccessControl) => {
       const plan = peering.planOf(seed, hasAccessControl)

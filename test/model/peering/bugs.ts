@@ -68,4 +68,15 @@ export const bugs = {
     ],
     finding: /step 6: blocking .* at a is \[(1001 passing|listed)\]/,
   },
+  'blocking-query-outlives-the-last-peering': {
+    file: 'src/features/peering/reads/queries.ts',
+    find: 'topics: [...owner.topics, ...rows.topics]',
+    replace: 'topics: rows.topics',
+    operations: [
+      { type: 'peer' },
+      { type: 'delete-peering', side: 'exporter' },
+      { type: 'delete-peering', side: 'importer' },
+    ],
+    finding: /step 3: blocking .* is \[\] instead of \[no peering\]/,
+  },
 } satisfies Record<string, Bug>

@@ -186,7 +186,7 @@ function limitedReader(subject: Subject, host: Host, mode: string): Reader {
 
 /** It waits longer than a run lasts, so a change that does not wake it stays missed. */
 function blockingReader(subject: Subject, endpoint: Endpoint, host: Host, mode: string): Reader {
-  const { site, namespace, service } = subject
+  const { site, namespace, service, naming } = subject
   const single = httpReader(subject, endpoint, host, mode)
   let index = 0
   const start = following(async (tell, signal) => {
@@ -199,7 +199,14 @@ function blockingReader(subject: Subject, endpoint: Endpoint, host: Host, mode: 
       if (reply.status !== 200) return
     }
   })
-  return { ...single, name: `blocking ${single.name}`, start }
+  // It already has the empty list of a deleted peer. The end of another namespace's peering need not wake it.
+  const mayKeepWaiting = ({ halves, lastDeleted }: World): boolean =>
+    naming === 'peer' && halves.length === 0 && lastDeleted === 'exporter'
+  return {
+    name: `blocking ${single.name}`,
+    expected: (world) => (mayKeepWaiting(world) ? undefined : single.expected(world)),
+    start,
+  }
 }
 
 function streamReader({ site, namespace, service, naming }: Subject, host: Host): Reader {

@@ -35,6 +35,8 @@ export interface World {
   readonly externalHost: ExternalHost | undefined
   /** The sides that have a peering. One alone is terminated. */
   readonly halves: readonly Side[]
+  /** Whose peering was deleted last, until they peer again. */
+  readonly lastDeleted: Side | undefined
   readonly exports: readonly (Service | '*')[]
   readonly sharedNames: readonly Service[]
   /** A part of `sharedNames`. */
@@ -62,6 +64,7 @@ export const firstWorld: World = {
   inCatalog: [],
   externalHost: undefined,
   halves: [],
+  lastDeleted: undefined,
   exports: [],
   sharedNames: [],
   listedNames: [],
@@ -119,10 +122,11 @@ function changeOf(
     case 'permit':
       return { permitted: operation.names }
     case 'peer':
-      return { halves: ['exporter', 'importer'] }
+      return { halves: ['exporter', 'importer'], lastDeleted: undefined }
     case 'delete-peering':
       return {
         halves: halves.filter((side) => side !== operation.side),
+        lastDeleted: operation.side,
         ...(operation.side === 'exporter' ? { exports: [] } : { sharedNames: [], listedNames: [] }),
       }
     default:
