@@ -13,7 +13,7 @@
  *
  * With TEST_NAMESPACE=dev in the environment, the topics registry and alarms run inside that namespace.
  */
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
@@ -22,7 +22,7 @@ import { lastRelease } from '../cluster-sim/host/world.ts'
 import { setup } from '../support/build-bundle.ts'
 import { oldRelease, type Release } from '../support/old-release.ts'
 import { RealRunner } from './run/real-runner.ts'
-import { describeDifference, describeSteps } from './run/report.ts'
+import { describeDifference, describeSteps, save } from './run/report.ts'
 import { shrink } from './run/shrink.ts'
 import { SimulatedRunner } from './run/simulated-runner.ts'
 import type { Difference, Plan, Runner } from './run/topic.ts'
@@ -157,12 +157,6 @@ async function explain(plan: Plan, difference: Difference): Promise<void> {
   console.log(
     [`npm run model -- --topic=${values.topic} --replay=${file}`, ...flags].filter(Boolean).join(' '),
   )
-}
-
-function save(name: string, text: string): string {
-  const file = join(mkdtempSync(join(tmpdir(), 'proconsul-model-')), name)
-  writeFileSync(file, text)
-  return file
 }
 
 async function finish(code: number): Promise<never> {

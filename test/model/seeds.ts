@@ -1,7 +1,7 @@
 import { afterAll, expect, test } from 'vitest'
 import { proconsul } from '../support/agent-process.ts'
 import { environmentPrefix } from '../support/test-namespace.ts'
-import { describeDifference, describeSteps } from './run/report.ts'
+import { describeDifference, describeSteps, save } from './run/report.ts'
 import { RealRunner } from './run/real-runner.ts'
 import type { Plan } from './run/topic.ts'
 import { planIn, topicNamed, type TopicName } from './topics.ts'
@@ -49,10 +49,16 @@ export function testSeeds(
     'every reader agrees with the model in the run with seed %i',
     async (seed) => {
       const plan = shortened(name, planIn(topic, seed, hasAccessControl))
-      const { differences, answers, steps } = await runner.run(plan, timeoutMs)
       const again = `${environmentPrefix}npm run model -- --topic=${name} --seed=${seed} --runs=1${flags}`
-      if (differences.length > 0) console.log(`${describeSteps(plan)}\n${runner.log}`)
-      expect(differences.map(describeDifference), again).toEqual([])
+      const fail = (problem: string): never => {
+        const report = [problem, again, describeSteps(plan), runner.log].join('\n')
+        console.log(report)
+        return expect.fail(`${again}\nThe report is in ${save('report.txt', report)}\n${problem}`)
+      }
+      const { differences, answers, steps } = await runner
+        .run(plan, timeoutMs)
+        .catch((error: Error) => fail(error.stack ?? error.message))
+      if (differences.length > 0) fail(differences.map(describeDifference).join('\n'))
       expect(answers).toBeGreaterThan(answersPerStep * steps)
     },
   )
