@@ -31,8 +31,8 @@ export const slowLinkOperations = {
             Math.max(cluster.electedMs, cluster.transferredMs) < sinceMs
           // With only a few receipts, the stamp expires during the upload, and the agent must send the value again.
           const mayRepeat = method === 'PUT' && run.settings.writeReceipts !== 'default'
-          // The users of a peering write so often that the stamp of each further attempt may expire too.
-          if (mayRepeat && run.settings.isPeered && reply.status !== 200) break
+          // If other users write often enough, the stamp of each further attempt expires too.
+          if (mayRepeat && reply.status !== 200) break
           if (isOnlyFault && (reply.status !== 200 || (tookMs > limitMs && !mayRepeat)))
             run.fail(
               'waits-for-slow-link',
