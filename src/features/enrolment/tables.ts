@@ -61,7 +61,7 @@ const host = record({
   enrolledAt: field('EnrolledAt', time),
   isEphemeral: field('Ephemeral', flag),
   policies: field('Policies', texts),
-  /** The accessor ID of its token, and the key that this was issued under. */
+  /** The accessor ID of its token, and the cluster key under which it has last fetched the secret. */
   token: field('Token', text),
   clusterKey: field('ClusterKey', text),
   removedAt: field('RemovedAt', time, { empty: 'omitted' }),

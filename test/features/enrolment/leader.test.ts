@@ -187,6 +187,31 @@ test('the secrets are replaced only when the old cluster key is gone', async () 
   expect(world.hostTokens).toEqual([])
 })
 
+test('what was granted to the tokens of agents outlasts a new cluster key, also while a host is off', async () => {
+  const world = await World.found()
+  const [next, host] = [newClusterKey(), await world.enrol('web', await world.invite(), 'failed')]
+  const inUse = () =>
+    [world.ledger.founded.serverToken, world.ledger.hostNamed('web')!.token].map((id) =>
+      tokenIn(world.registry, id)!,
+    )
+  const granted = inUse().map((token) => ({ ...token, policies: ['granted'], roles: ['role'] }))
+  world.registry.apply({ type: 'change-access', set: { tokens: granted }, remove: {} })
+  for (const keys of [[next, world.key], [next]]) {
+    world.keys.read(keys)()
+    for (let passes = 0; passes < 3; passes++) await world.pass()
+  }
+  const expiring = agentTokens(world.registry).filter(({ expiresAtMs }) => expiresAtMs)
+  deleteTokens(
+    world,
+    expiring.map(({ accessorId }) => accessorId),
+  )
+  expect((await grantOf(world, host)).token).toBe(inUse()[1]?.secretId)
+  for (const [at, token] of inUse().entries()) {
+    expect(token).toMatchObject({ policies: ['granted'], roles: ['role'], expiresAtMs: undefined })
+    expect(token.secretId).not.toBe(granted[at]?.secretId)
+  }
+})
+
 test('a second theft keeps the gossip keys that agents may still send with', async () => {
   const world = await World.found()
   const invitation = await world.invite({ Uses: 3 })

@@ -48,9 +48,10 @@ export const hasToken = ({ registry, ledger }: Parts, { token, clusterKey }: Hos
 
 export function changeFor(parts: Parts, verdict: Verdict): Change | undefined {
   if ('reason' in verdict || (verdict.kind === 'known' && hasToken(parts, verdict.host))) return undefined
-  const token = hostToken(parts.registry, verdict.host)
+  const kept = verdict.kind === 'known' ? tokenIn(parts.registry, verdict.host.token) : undefined
+  const token = kept ?? hostToken(parts.registry, verdict.host)
   const host = { ...verdict.host, token: token.accessorId, clusterKey: parts.ledger.founded.clusterKey }
-  if (verdict.kind === 'known') return { hosts: [host], tokens: [token] }
+  if (verdict.kind === 'known') return { hosts: [host], tokens: kept ? [] : [token] }
   const { invitation, consumes, replaces } = verdict
   const [nowMs, used] = [parts.registry.nowMs(), invitation.used + 1]
   const gone = replaces ? [replaces] : []

@@ -14,7 +14,7 @@ import { listedMembers } from './listed-members.ts'
 import type { Parts } from './parts.ts'
 import { askAllServers } from './reports.ts'
 import { afterStep, nextMove, withNewGossipKey } from './rotation.ts'
-import { agentTokens, derivedToken, expiring, missingPolicies, serverToken, tokenIn } from './tokens.ts'
+import { agentTokens, derivedToken, missingPolicies, serverToken, tokenIn, withNewSecret } from './tokens.ts'
 
 /** How long each of the two steps of a new gossip key waits for hosts. One that is late renews when it loses its servers. */
 const stepMsMax = 180_000
@@ -117,8 +117,9 @@ function moveGossip({ ledger: { founded: row }, keys }: Parts): Change {
 
 function replaceSecrets(parts: Parts): Change {
   const { registry, ledger, keys } = parts
-  const [row, key, own] = [ledger.founded, keys.first, serverToken(registry)]
-  const tokens = [own, ...agentTokens(registry).map((token) => expiring(token, registry))]
+  const [row, key] = [ledger.founded, keys.first]
+  const lasting = agentTokens(registry).filter(({ expiresAtMs }) => !expiresAtMs)
+  const tokens = lasting.flatMap((token) => withNewSecret(token, registry))
   const operator = tokenIn(registry, operatorAccessorId)
   if (isPrimary(parts)) tokens.push(derivedToken('replication', key, registry))
   if (isPrimary(parts) && operator)
@@ -128,7 +129,7 @@ function replaceSecrets(parts: Parts): Change {
   const gossip = withNewGossipKey(usable, saltedKey(key.fingerprint))
   const valid = ledger.invitations.all().filter(({ isRevoked }) => !isRevoked)
   return {
-    security: { ...gossip, clusterKey: key.fingerprint, serverToken: own.accessorId },
+    security: { ...gossip, clusterKey: key.fingerprint },
     invitations: valid.map((each) => ({ ...each, isRevoked: true, closedAt: registry.nowMs() })),
     tokens,
   }

@@ -30,11 +30,13 @@ export function tokensOfHost(source: Pick<Source, 'state'>, { name, token }: Hos
 export const tokenIn = ({ state }: Pick<Source, 'state'>, accessorId: string): TokenData | undefined =>
   state.access.one('tokens', accessorId).run().value
 
+const newAccessorId = (source: Source): string => source.newId().slice(0, -agentMark.length) + agentMark
+
 function agentToken(
   source: Source,
   chosen: Pick<TokenData, 'description' | 'policies' | 'nodeIdentities'>,
 ): TokenData {
-  const ids = { accessorId: source.newId().slice(0, -agentMark.length) + agentMark, secretId: source.newId() }
+  const ids = { accessorId: newAccessorId(source), secretId: source.newId() }
   const { hash: _, secretHash: _secret, ...token } = tokenWithPolicies({ ...ids, ...chosen }, source)
   return withHashes({ ...token, ...chosen, isLocal: true }, source)
 }
@@ -56,10 +58,11 @@ export const serverToken = (source: Source): TokenData =>
     nodeIdentities: [],
   })
 
-export const expiring = (token: TokenData, source: Source): TokenData => ({
-  ...token,
-  expiresAtMs: token.expiresAtMs ?? source.nowMs() + graceMs,
-})
+/** A token keeps its ID, and what an operator has granted to it. Its old secret moves to a copy that expires. */
+export function withNewSecret(token: TokenData, source: Source): TokenData[] {
+  const copy = { ...token, accessorId: newAccessorId(source), expiresAtMs: source.nowMs() + graceMs }
+  return [withHashes({ ...token, secretId: source.newId() }, source), copy]
+}
 
 export function derivedToken(
   purpose: 'operator' | 'replication',
