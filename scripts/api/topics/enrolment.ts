@@ -115,7 +115,7 @@ export const enrolment: Topic = {
       parameters: {
         name,
         'stolen?': flag(
-          'Also revokes its invitation and replaces the gossip key. This works for 30 days after a removal too.',
+          'Also revokes its invitation and replaces the gossip key. This works for 30 days after a removal too. If another host has the name by then, status 400 lists their keys, one of which replaces `name`.',
         ),
       },
       returns: model('RemovedHost', 'A host that was removed.', {

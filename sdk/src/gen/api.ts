@@ -705,7 +705,7 @@
   /** Remove an enrolled host */ 'DELETE /v1/host/{name}': { path: {
     /** The host's node name. */ readonly name: string
   }; query: {
-    /** Also revokes its invitation and replaces the gossip key. This works for 30 days after a removal too. */ readonly stolen?: boolean
+    /** Also revokes its invitation and replaces the gossip key. This works for 30 days after a removal too. If another host has the name by then, status 400 lists their keys, one of which replaces `name`. */ readonly stolen?: boolean
   } & Pick<SharedParameters, 'dc'>; body: undefined; response: RemovedHost }
   /** Read the state of the cluster key */ 'GET /v1/operator/cluster-key': { path: Record<string, never>; query: Pick<SharedParameters, 'dc'>; body: undefined; response: ClusterKeyState }
   /** Write an entry */ 'PUT /v1/config': { path: Record<string, never>; query: {

@@ -260,6 +260,29 @@ test('a new server that has the keys in the wrong order never certifies the repl
   expect(added.first.fingerprint).toBe(fingerprintOfKey(next))
 })
 
+test.each(['removed', 'enrolled since'])(
+  'of two hosts with one name, only the %s one is treated as stolen',
+  async (which) => {
+    const world = await World.found()
+    const invitations = [await world.invite(fleet), await world.invite(fleet)] as const
+    await world.enrol('web', invitations[0])
+    await world.call('removeHost', 'web')
+    const namesake = await world.enrol('web', invitations[1])
+    const { message } = await world.call<Error>('removeHost', 'web?stolen').catch((error: Error) => error)
+    expect([message, world.ledger.founded.generation]).toEqual([expect.stringContaining('several hosts'), 1])
+
+    await world.call('removeHost', `${new RegExp(`(\\S+) \\(${which}`).exec(message)?.[1]}?stolen`)
+    const isFormer = which === 'removed'
+    expect(invitations.map(({ id }) => world.ledger.invitations.get(id)?.isRevoked)).toEqual([
+      isFormer,
+      !isFormer,
+    ])
+    expect(world.hostTokens).toHaveLength(isFormer ? 1 : 0)
+    expect((await world.ask(namesake)).kind).toBe(isFormer ? 'granted' : 'removed')
+    expect(world.ledger.founded.step).toBe('adding')
+  },
+)
+
 test('a removal deletes a token that an operator has edited', async () => {
   const world = await World.found()
   await world.enrol('web', await world.invite())

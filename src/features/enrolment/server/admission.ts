@@ -99,8 +99,9 @@ function judgeName(
   if ((invitation.node && consumes) || (!replaces && !holder)) return admit
   if (replaces?.invitation === id && isEphemeral)
     return around.isGone(replaces) ? admit : later(`another host named ${name} is still alive`)
-  if (!replaces && holder === 'former agent') return later(`the catalog still has a node named ${name}`)
   const free = replaces ? `run "proconsul host remove ${name}"` : 'deregister that node'
   const replace = `replace it with "proconsul invite create -node=${name}"`
+  if (!replaces && holder === 'former agent')
+    return later(`the catalog still has a node named ${name}; wait until the leader drops it, or ${replace}`)
   return refused(`the name ${name} is taken; choose another with -node, ${free}, or ${replace}`)
 }

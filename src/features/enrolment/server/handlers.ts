@@ -5,6 +5,7 @@ import type { Call } from '../../../api/call.ts'
 import { checkOptions, freshness, type RegistryContext } from '../../../api/reading/registry-context.ts'
 import { jsonReply } from '../../../api/replies.ts'
 import { badRequest, failure } from '../../../base/failure.ts'
+import { listSome } from '../../../base/list-some.ts'
 import { compareText } from '../../../base/order.ts'
 import type { ApiReply } from '../../../ports/request.ts'
 import * as decode from '../../../records/decode.ts'
@@ -182,15 +183,32 @@ function noHost(name: string): never {
   throw failure('api.not-found', { reason })
 }
 
+const shortKey = ({ key }: HostRow): string => key.slice(0, 12)
+
+/** It may have been removed before. If another has its name now, only the operator knows which of them was stolen. */
+function stolenHost({ ledger }: Context, name: string): HostRow | undefined {
+  const enrolled = ledger.hostNamed(name)
+  const removed = ledger.hosts
+    .where('removed', foldCase(name))
+    .toSorted((a, b) => b.modifyIndex - a.modifyIndex)
+  if (!enrolled || removed.length === 0)
+    return enrolled ?? removed[0] ?? ledger.hosts.all().find((host) => shortKey(host) === name)
+  const describe = (host: HostRow): string =>
+    `${shortKey(host)} (${host.removedAt ? 'removed' : 'enrolled since'} ${new Date(host.removedAt ?? host.enrolledAt ?? 0).toISOString()})`
+  const choices = listSome([enrolled, ...removed].map(describe), 5)
+  throw badRequest(
+    `several hosts have had the name ${name}; give the key of the stolen one instead: ${choices}`,
+  )
+}
+
 export async function removeHost(context: Context, { rest: name, query }: Call): Promise<ApiReply> {
   const { registry, ledger, pool, log } = context
   const isStolen = query.has('stolen') && query.first('stolen') !== 'false'
   let host!: HostRow
   const index = await ledger.change(() => {
-    const removed = isStolen ? ledger.hosts.where('removed', foldCase(name)) : []
-    host =
-      ledger.hostNamed(name) ?? removed.toSorted((a, b) => b.modifyIndex - a.modifyIndex)[0] ?? noHost(name)
-    const own = tokensOfHost(registry, host)
+    host = (isStolen ? stolenHost(context, name) : ledger.hostNamed(name)) ?? noHost(name)
+    // The tokens with a removed host's name are those of its successor.
+    const own = host.removedAt ? [] : tokensOfHost(registry, host)
     const hosts = [{ ...host, removedAt: host.removedAt ?? registry.nowMs() }]
     const removal = { hosts, remove: { tokens: own.map(({ accessorId }) => accessorId) } }
     if (!isStolen) return removal
@@ -200,7 +218,7 @@ export async function removeHost(context: Context, { rest: name, query }: Call):
   log.info('removed a host', { node: host.name, stolen: isStolen })
   // A running agent learns of its removal when it renews.
   const question = { name: renewQuery, payload: Buffer.alloc(0), nodes: [host.name] }
-  const status = memberOf(host, pool)?.status
+  const status = ledger.hostNamed(host.name) ? undefined : memberOf(host, pool)?.status
   if (status === 'alive') pool.query(question, { onAnswer() {} }).catch(() => {})
   else if (status) pool.forceLeave(host.name, true).catch(() => {})
   const invitation = ledger.invitations.get(host.invitation)
