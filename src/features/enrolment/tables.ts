@@ -1,5 +1,6 @@
 /** The replicated records of a secured cluster, and the one command that changes them together with their tokens. Pure. */
-import { operatorAccessorId, replicationAccessorId } from '../../access/built-in.ts'
+import * as builtIn from '../../access/built-in.ts'
+import { anonymousAccessorId } from '../../base/failure.ts'
 import { level11 } from '../../domain/format-level.ts'
 import { field, record, stamps } from '../../records/record.ts'
 import { choice, count, flag, list, text, texts, time, type TypeOf } from '../../records/types.ts'
@@ -147,6 +148,15 @@ const common = {
 const tokensOf = (accessorIds: readonly string[]): { table: TableRef; key: string }[] =>
   accessorIds.map((key) => ({ table: accessTables.tokens, key }))
 
+/** An open cluster's backup lacks these. Until the leader had written them again, DNS would deny that any service exists. */
+const neededByAgents = [
+  ...[builtIn.managementPolicyId, builtIn.hostsPolicyId, builtIn.serversPolicyId].map((key) => ({
+    table: accessTables.policies,
+    key,
+  })),
+  ...tokensOf([anonymousAccessorId]),
+].map((each) => ({ ...each, yields: true }))
+
 export const securityTable: Table<Security, never, never> = table<Security>({
   ...common,
   name: 'cluster key',
@@ -156,7 +166,10 @@ export const securityTable: Table<Security, never, never> = table<Security>({
   lostAs: 'records of the cluster key',
   decodedAs: 'ClusterKey',
   preservedInRestore: (present) =>
-    tokensOf(present.flatMap(({ serverToken }) => [serverToken, operatorAccessorId, replicationAccessorId])),
+    present.flatMap(({ serverToken }) => [
+      ...tokensOf([serverToken, builtIn.operatorAccessorId, builtIn.replicationAccessorId]),
+      ...neededByAgents,
+    ]),
   conflictsWithRestore: ({ type }) => type === changeEnrolment.type,
 })
 

@@ -236,10 +236,13 @@ type Declaration<Row, Unique extends string, Group extends string> = Writes<Row>
     },
     restore: Restore & { readonly index: number; readonly savedLevel: number },
   ) => readonly Row[] | undefined
-  /** Records of other tables that a user's restore leaves as they are, also if they are absent. */
+  /**
+   * Records of other tables that a user's restore leaves as they are, also if they are absent. One with `yields` stays only
+   * if the snapshot has no record with its key, or with one of its unique values.
+   */
   readonly preservedInRestore?: (
     present: readonly Row[],
-  ) => readonly { readonly table: TableRef; readonly key: string }[]
+  ) => readonly { readonly table: TableRef; readonly key: string; readonly yields?: boolean }[]
   /**
    * Whether the command changes what `afterRestore` or `preservedInRestore` keep of the present state. A restore copies
    * that long before it commits, and would undo such a write. So the leader refuses it meanwhile.

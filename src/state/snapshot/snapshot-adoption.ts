@@ -19,10 +19,10 @@ import {
   type MarkRow,
   type VersionRow,
 } from './snapshot-format.ts'
+import { PreservedRecords } from './preserved-records.ts'
 import { SnapshotReader } from './snapshot-reader.ts'
 import { SnapshotFootprint } from '../usage/snapshot-footprint.ts'
 import { recordBytes } from '../usage/footprint.ts'
-import { storedKey } from '../schema/rows.ts'
 import type { Schema } from '../schema/schema.ts'
 import type { Restore, Table, TableRef } from '../schema/table.ts'
 import { tableTopic } from '../schema/table-topics.ts'
@@ -84,23 +84,23 @@ export function adoption(schema: Schema, owner: Owner): Adoption {
   const renewed = new Set(schema.tables.filter(({ isNewAfterRestore }) => isNewAfterRestore).map(tableTopic))
   const held = heldTables(schema, owner)
   const heldTopics = new Set([...held.keys()].map(tableTopic))
-  let isPreserved: ReturnType<typeof preservedRecords> = new Map()
+  let preserved: PreservedRecords | undefined
   const reader = new SnapshotReader(schema, (kind, body) => {
     owner.onRecord?.(kind, body)
     // The offset of this cluster follows the head instead, so the records are recounted.
     if (kind === kinds.indexOffset) return
     if (kind === kinds.head)
-      [savedLevel, isPreserved] = [(body as Head).format, preservedRecords(schema, owner)]
+      [savedLevel, preserved] = [(body as Head).format, owner.restore && new PreservedRecords(schema, owner)]
     if (kind === kinds.end) {
       for (const frame of framesAfterRestore(schema, held, owner, offset, savedLevel)) add(...frame)
-      for (const frame of preservedFrames(isPreserved, owner)) add(...frame)
+      for (const frame of preserved?.frames() ?? []) add(...frame)
       return add(kind, { records: count } satisfies End)
     }
     const topic = kind === kinds.scope ? (body as IndexRow)[0] : ''
     if (renewed.has(topic)) return add(kind, [topic, owner.position + offset] satisfies IndexRow)
     if (heldTopics.has(topic)) return
     const declared = schema.kind(kind)
-    if (declared && !declared.mark && isPreserved.get(declared.table)?.(body as Stamped)) return
+    if (declared && !declared.mark && preserved?.displaces(declared.table, body as Stamped)) return
     const needed = schema.levelOfKind(kind) ?? Infinity
     if (needed > owner.formatLevel) throw tooNew(needed, owner.formatLevel)
     if (declared && held.has(declared.table)) return void held.get(declared.table)?.push(body as Stamped)
@@ -128,24 +128,6 @@ export function adoption(schema: Schema, owner: Owner): Adoption {
 function heldTables({ tables }: Schema, { restore }: Owner): ReadonlyMap<Table, Stamped[]> {
   const deciding = tables.filter(({ afterRestore }) => restore && afterRestore)
   return new Map(deciding.map((table) => [table, []]))
-}
-
-/** For each table with records that another one preserves, a test for those records. */
-function preservedRecords(schema: Schema, owner: Owner): ReadonlyMap<Table, (record: Stamped) => boolean> {
-  const tables = owner.restore ? schema.tables : []
-  const all = tables.flatMap((each) => each.preservedInRestore?.(owner.recordsOf(each)) ?? [])
-  const byTable = Map.groupBy(all, ({ table }) => schema.table(table.name))
-  return new Map(
-    Array.from(byTable, ([table, preserved]) => {
-      const keys = new Set(preserved.map(({ key }) => storedKey(table, key)))
-      return [table, (record) => keys.has(storedKey(table, table.key(record)))]
-    }),
-  )
-}
-
-function* preservedFrames(isPreserved: ReturnType<typeof preservedRecords>, owner: Owner): Generator<Frame> {
-  for (const [table, matches] of isPreserved)
-    for (const record of owner.recordsOf(table).filter(matches)) yield [table.snapshotKind, record]
 }
 
 function* framesAfterRestore(

@@ -74,7 +74,7 @@ function founding(parts: Parts): Change {
 
 /** What the servers need comes back after a deletion or a restore. The operator's token does not. */
 function repairs(parts: Parts, row: NonNullable<Change['security']>): Change | undefined {
-  const { registry, keys } = parts
+  const { registry, ledger, keys } = parts
   const key = keys.authority(row.clusterKey)?.clusterKey
   const own = tokenIn(registry, row.serverToken) ? undefined : serverToken(registry)
   const tokens = own ? [own] : []
@@ -84,8 +84,10 @@ function repairs(parts: Parts, row: NonNullable<Change['security']>): Change | u
   const isNew = isPrimary(parts) && access.bootstrappedAt === 0 && !registry.state.metadata('acl-secondary')
   const anonymous = isNew ? tokenIn(registry, anonymousAccessorId) : undefined
   // Discovery needs no token, since an empty answer would look like an outage. A restored backup with ACLs has decided that already.
+  // After the founding, a restore may still undo the bootstrap, but the token stays as the operator has left it.
   const templatedPolicies = [{ templateName: 'builtin/dns', name: '', datacenters: [] }]
-  if (anonymous) tokens.push(withHashes({ ...anonymous, templatedPolicies }, registry))
+  if (anonymous)
+    tokens.push(withHashes({ ...anonymous, ...(!ledger.security && { templatedPolicies }) }, registry))
   const policies = isPrimary(parts) ? missingPolicies(registry) : []
   if (tokens.length + policies.length === 0) return undefined
   const security = { ...row, serverToken: own?.accessorId ?? row.serverToken }

@@ -1,5 +1,7 @@
 /** Backups of a secured cluster. */
 import { expect } from 'vitest'
+import { hostsPolicyId } from '../../../../src/access/built-in.ts'
+import { anonymousAccessorId } from '../../../../src/base/failure.ts'
 import { stopAll } from '../identity/scenes.ts'
 import { ip, type Agent, type Procedure, type Site } from '../site.ts'
 import { Secured, webAddress } from './secured.ts'
@@ -44,6 +46,34 @@ export const restores: Readonly<Record<string, Procedure>> = {
     const cluster = await Secured.found(site, { at: [1] })
     await cluster.call('PUT snapshot', await openBackup(site))
     await servesOpenData(cluster)
+  },
+
+  async "an open cluster's backup takes no right from the agents, and gives none to strangers"(site) {
+    const cluster = await Secured.found(site, { at: [1] })
+    const rules = 'node_prefix "" { policy = "read" }\nservice_prefix "" { policy = "write" }'
+    const path = `acl/policy/${hostsPolicyId}`
+    await cluster.call(`PUT ${path}`, { Name: 'hosts', Rules: rules })
+    await cluster.call(`PUT acl/token/${anonymousAccessorId}`, { Description: 'Closed' })
+    await cluster.call('PUT snapshot', await openBackup(site))
+    expect(await cluster.call(`GET ${path}`)).toMatchObject({ Rules: rules })
+    await cluster.registerWeb()
+    await cluster.enrol('new', 9)
+    expect(site.log.join('\n')).not.toContain('lacks permission')
+    cluster.token = ''
+    expect(await cluster.first.json('catalog/service/web')).toEqual([])
+  },
+
+  async "a backup's own policy named hosts stays beside the agents' policy"(site) {
+    const acl = { enabled: true, tokens: { initial_management: '11111111-2222-3333-4444-555555555555' } }
+    const old = Object.assign(site.single('old', 30), { token: () => acl.tokens.initial_management })
+    await old.start({ acl }).write('old')
+    await old.ask('PUT', 'acl/policy', JSON.stringify({ Name: 'hosts', Description: 'Saved' }))
+    const cluster = await Secured.found(site, { at: [1] })
+    await cluster.call('PUT snapshot', (await old.ask('GET', 'snapshot')).body)
+    await cluster.registerWeb()
+    await cluster.enrol('app', 9)
+    expect(await cluster.call('GET acl/policy/name/hosts')).toMatchObject({ Description: 'Saved' })
+    expect(await cluster.call(`GET acl/policy/${hostsPolicyId}`)).toMatchObject({ Name: 'enrolled-hosts' })
   },
 
   async 'hosts return to restored servers, and one that the backup lacks serves its cache'(site) {
