@@ -165,6 +165,7 @@ export const securityTable: Table<Security, never, never> = table<Security>({
   snapshotKind: 211,
   lostAs: 'records of the cluster key',
   decodedAs: 'ClusterKey',
+  marksSecured: true,
   preservedInRestore: (present) =>
     present.flatMap(({ serverToken }) => [
       ...tokensOf([serverToken, builtIn.operatorAccessorId, builtIn.replicationAccessorId]),

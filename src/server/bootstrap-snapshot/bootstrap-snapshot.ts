@@ -107,10 +107,11 @@ export class BootstrapSnapshot {
       const { tags } = pool.self()
       if (tags[snapshotTag] !== file.tag) pool.setTags({ ...tags, [snapshotTag]: file.tag })
     }
+    const options = { formatLevel: newestLevel, onRecord: (kind: number) => this.#refuseToOpen(kind) }
     const debounced = debounce<string>(clock, warningDelayMs)
     let logged: string | undefined
     for (publish(); isNeeded(); await pause(clock, lookEveryMs, running)) {
-      await file.verify(adoptionOfAll(new Stores(state), 0, { formatLevel: newestLevel }), isNeeded)
+      await file.verify(adoptionOfAll(new Stores(state), 0, options), isNeeded)
       if (!isNeeded()) break
       publish()
       const found = this.#isFormed() ? undefined : this.#problem()
@@ -122,6 +123,16 @@ export class BootstrapSnapshot {
     this.#awaitedAtMs = clock.nowMs()
     const { [snapshotTag]: _, ...tags } = pool.self().tags
     pool.setTags(tags)
+  }
+
+  /** A cluster key that is forgotten in the haste of a recovery must not give all data to everybody. */
+  #refuseToOpen(kind: number): void {
+    const { state, hasAccessControl } = this.#parts
+    if (!hasAccessControl && state.schema.kind(kind)?.table.marksSecured)
+      throw failure('snapshot.damaged', {
+        reason:
+          'it is the backup of a secured cluster, which this server would open to everyone; restart it with cluster_key_file',
+      })
   }
 
   /** Whether another server has the state already, so that this one only has to catch up. */

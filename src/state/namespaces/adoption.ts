@@ -1,6 +1,6 @@
 /** Adapts a backup with all its namespaces to this cluster. Pure. */
 import { failure } from '../../base/failure.ts'
-import type { Adoption, AdoptionOptions } from '../snapshot/snapshot-adoption.ts'
+import type { Adoption, AdoptionOptions, OnRecord } from '../snapshot/snapshot-adoption.ts'
 import { sectionFrame, SectionReader, type ChunkReader } from './sections.ts'
 import type { Stores } from './stores.ts'
 import { isProductionIn } from './table.ts'
@@ -25,7 +25,13 @@ export function adoptionOfAll(
     return { add: (chunk) => void output.push(adoption.add(chunk)), end: () => adoption.end() }
   }
   const reader = new SectionReader(
-    (onRecord) => readerOf(stores.root.adoption(position, { ...options, onRecord })),
+    (noteNamespaces) => {
+      const onRecord: OnRecord = (kind, body) => {
+        noteNamespaces(kind, body)
+        options.onRecord?.(kind, body)
+      }
+      return readerOf(stores.root.adoption(position, { ...options, onRecord }))
+    },
     (name) => {
       saved.add(name)
       output.push([sectionFrame(name)])

@@ -248,6 +248,8 @@ type Declaration<Row, Unique extends string, Group extends string> = Writes<Row>
    * that long before it commits, and would undo such a write. So the leader refuses it meanwhile.
    */
   readonly conflictsWithRestore?: (command: Command, recordCount: number) => boolean
+  /** No cluster without ACLs starts from a backup with such a record. */
+  readonly marksSecured?: true
   /** A namespace with such a record is only deleted by force. */
   readonly keepsNamespace?: true
   /** See `customTable`. */

@@ -100,6 +100,15 @@ export const restores: Readonly<Record<string, Procedure>> = {
     await cluster.serves(unknown.start())
   },
 
+  async "a server without a key does not start from a secured cluster's backup"(site) {
+    const cluster = await Secured.found(site, { at: [1] })
+    await cluster.first.write('secret')
+    const forgetful = site.single('s2', 2)
+    startFrom(await backUp(cluster), [forgetful])
+    await forgetful.logs('it is the backup of a secured cluster')
+    expect(await forgetful.read()).toContain('No cluster leader')
+  },
+
   async 'a backup from before the key was replaced is restored with the new key'(site) {
     const cluster = await Secured.found(site)
     const host = await cluster.enrol('app', 9)
