@@ -10,7 +10,7 @@ import type { ServerDirectory } from '../server-directory.ts'
 import { publishTag, refuseMember, serverOf, shortId, usesTag, type ServerMember } from '../tags.ts'
 import { decide, type Decision, type Situation } from './decide.ts'
 import type { Home, HomeFile } from './home-file.ts'
-import { leading, sightingIn, type Sighting } from './sighting.ts'
+import { hasAdopted, leading, sightingIn, type Sighting } from './sighting.ts'
 
 type Pool = Pick<GossipPool, 'members' | 'self' | 'setTags' | 'sayFarewell' | 'expel'>
 
@@ -55,6 +55,7 @@ export class Belonging {
   /** The last decision that an operator should hear of. */
   #objection: Decision | undefined
   #enrolment: (() => Destination) | undefined
+  #adopters: readonly string[] = []
 
   constructor(parts: BelongingParts) {
     this.#parts = parts
@@ -101,6 +102,11 @@ export class Belonging {
     const decision = decide({ ...this.#situation(true), isRepointed: false }, this.#sightingsIn(offers))
     this.#objection = decision.action === 'stay' && !this.hasServers ? decision : undefined
     return decision.action === 'follow' ? decision : undefined
+  }
+
+  /** The server ports of a cluster that has told gossip that it adopts this host's. An enrolled host asks there too. */
+  get adopters(): readonly string[] {
+    return this.hasServers ? [] : this.#adopters
   }
 
   get clusterId(): string | undefined {
@@ -151,7 +157,7 @@ export class Belonging {
 
   /** Sees the state of an agent that has called, or that gossip has asked. */
   meet(meeting: Meeting): void {
-    if (this.#enrolment) return
+    if (this.#enrolment) return this.#noteAdopters(meeting)
     if (this.hasServers || (!this.#home && !this.isOpen) || (this.#home && this.#parts.isServer)) return
     const sightings = this.#sightingsIn([meeting]).map((each) => ({ ...each, isNamed: !this.#home }))
     const decision = decide(this.#situation(false), sightings)
@@ -210,6 +216,11 @@ export class Belonging {
       else this.#enter(sighting, 'was named in a join command')
     }
     return { judge }
+  }
+
+  #noteAdopters(meeting: Meeting): void {
+    const sighting = this.#sightingsIn([meeting]).find((each) => hasAdopted(each, this.clusterId ?? ''))
+    if (sighting) this.#adopters = sighting.servers.map(({ address }) => address)
   }
 
   #sightingsIn(meetings: readonly Meeting[]): Sighting[] {
@@ -283,6 +294,7 @@ export class Belonging {
     this.#heardAtMs = Date.now()
     this.#objection = undefined
     this.#servers = []
+    this.#adopters = []
     this.#home = { cluster, former, servers: addresses, heardAtMs: this.#heardAtMs, entries: file.entries }
     void file.save(this.#home)
     // Consul's agents would use both clusters. But after a rebuild, only we can lead them to the new servers.

@@ -5,9 +5,8 @@
  * cluster that existed while ours ran is not its rebuild. A wrong "stay" is reported, and one command ends it.
  * A wrong "follow" misplaces writes. So doubt means staying.
  */
-import { shortId } from '../tags.ts'
 import type { Home } from './home-file.ts'
-import { leading, type Sighting } from './sighting.ts'
+import { hasAdopted, leading, type Sighting } from './sighting.ts'
 
 export interface Situation {
   /** Undefined while the agent has no cluster. */
@@ -44,9 +43,7 @@ export function decide(situation: Situation, sightings: readonly Sighting[]): De
   if (named.some(isOwn)) return { action: 'confirm' }
   if (hasServers || sightings.some(isOwn))
     return named[0] ? stay(best ?? named[0], "runs beside this agent's") : { action: 'none' }
-  const adopter = sightings.find(({ servers }) =>
-    servers.some(({ adopts }) => adopts?.includes(shortId(home.cluster))),
-  )
+  const adopter = sightings.find((each) => hasAdopted(each, home.cluster))
   if (adopter) return follow(adopter, 'has adopted the agents of the former one')
   if (!best)
     return sightings[0] && named.length === 0

@@ -34,6 +34,9 @@ export function sightingIn({ from, mark, nowMs, members, isNamed }: Meeting): Si
   return { cluster, servers, addresses: live.map(({ address }) => address), ageMs, isNamed }
 }
 
+export const hasAdopted = ({ servers }: Sighting, cluster: string): boolean =>
+  servers.some(({ adopts }) => adopts?.includes(shortId(cluster)))
+
 /** The cluster behind most addresses, and then that with most servers. Undefined for a tie. */
 export function leading(sightings: readonly Sighting[]): Sighting | undefined {
   const serversIn = (group: readonly Sighting[]): number => group[0]?.servers.length ?? 0

@@ -103,6 +103,7 @@ export class Renewal {
     const { answers, failures } = await this.#ask({
       servers: [
         belonging.alive().map(({ address }) => address),
+        belonging.adopters,
         servers,
         this.#invitation?.servers ?? [],
         invitedAt,

@@ -143,6 +143,23 @@ export const restores: Readonly<Record<string, Procedure>> = {
     await drill.first.hasMembers('s21')
   },
 
+  async 'hosts reach restored servers at new addresses after adopt and one join'(site) {
+    const lost = await Secured.found(site, { at: [1] })
+    const hosts = [await lost.enrol('called', 8), await lost.enrol('other', 9)]
+    const [id, backup] = [await lost.first.cluster(), await backUp(lost)]
+    await lost.first.stop()
+    await site.world.sleep(30_000)
+    const rebuilt = new Secured(site, { at: [21], key: lost.keys[0] as string })
+    startFrom(backup, rebuilt.servers)
+    await rebuilt.isUp()
+    await rebuilt.first.ask('PUT', `agent/join/${ip(8)}`)
+    await site.world.sleep(40_000)
+    await rebuilt.first.hasMembers('s21')
+    await rebuilt.first.adopts(id)
+    await rebuilt.first.ask('PUT', `agent/join/${ip(8)}`)
+    await rebuilt.serves(...hosts)
+  },
+
   async 'a removal in a restore drill does not stop the real host'(site) {
     const cluster = await Secured.found(site, { at: [1] })
     const host = await cluster.enrol('app', 9)
