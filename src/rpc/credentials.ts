@@ -1,5 +1,5 @@
 /** What this agent presents to other agents, and what it requires from them. */
-import type { X509Certificate } from 'node:crypto'
+import { X509Certificate } from 'node:crypto'
 import {
   checkServerIdentity,
   type PeerCertificate,
@@ -172,7 +172,22 @@ export class Credentials implements PeerCredentials {
     }
     const name = serverName(target.datacenter, domain)
     const check: IdentityCheck = (_, certificate) => this.#checkServer(target.datacenter, certificate)
-    return this.#secured(target, { context: this.#configured as SecureContext, name, check })
+    const context = this.#configured as SecureContext
+    const { guests } = this
+    return {
+      ...this.#secured(target, { context, name, check }),
+      ...(guests && { follow: (opened) => this.#whileTrusted(guests, opened, context) }),
+    }
+  }
+
+  /** A leader would otherwise send the secrets of a new cluster key to whoever has answered it with the old one. */
+  #whileTrusted(guests: GuestList, { certificate, end }: OpenedCall, context: SecureContext): () => void {
+    const check = guests.checkOf(new X509Certificate(certificate), true)
+    if (context !== this.#configured) end('the cluster key changed during the handshake')
+    return this.onChange(() => {
+      const reason = check()
+      if (reason) end(reason)
+    })
   }
 
   /** For a client without a certificate, which can only request one. */

@@ -154,7 +154,9 @@ export class OutgoingStream<Sent, Received> {
     const certificate = this.#call.getAuthContext()?.sslPeerCertificate?.raw
     if (this.#follow && certificate)
       this.#forget = this.#follow({ certificate, end: (reason) => this.#end(reason) })
-    this.#events.onOpen(metadata)
+    // `follow` may have ended the call at once.
+    if (this.#ended) this.#forget()
+    else this.#events.onOpen(metadata)
   }
 
   #end(reason: string): void {

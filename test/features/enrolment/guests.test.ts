@@ -21,15 +21,18 @@ import { newHost, place, World } from './world.ts'
 const [old, next] = [newClusterKey(), newClusterKey()]
 const keysOf = (...texts: string[]): ServerKeys => new ServerKeys(place, { needed: [], replaced: [] }, texts)
 
-/** The gate sends each admitted connection's bytes back. */
-async function openGate(keys: ServerKeys): Promise<(tls: TlsSettings) => Socket> {
-  const credentials = new Credentials({
+const credentialsOf = (keys: ServerKeys): Credentials =>
+  new Credentials({
     ...place,
     tls: keys,
     guests: new Guests(keys),
     identities: { lan: undefined, wan: undefined },
     encrypts: { incoming: true, outgoing: true },
   })
+
+/** The gate sends each admitted connection's bytes back. */
+async function openGate(keys: ServerKeys): Promise<(tls: TlsSettings) => Socket> {
+  const credentials = credentialsOf(keys)
   const gate = new TlsGate({
     credentials,
     log: silentLogger,
@@ -70,6 +73,23 @@ test('dropping a key closes the connections that rely on it, and no others', asy
   expect(await Promise.all(sockets.map(isAdmitted))).toEqual([true, true, false])
   keys.read([next])()
   expect(await Promise.all(sockets.map(isAdmitted))).toEqual([false, true, false])
+})
+
+test('dropping a key ends the calls to servers that have shown only that key, also during their handshake', () => {
+  const keys = keysOf(next, old)
+  const credentials = credentialsOf(keys)
+  const ended: string[] = []
+  const dial = (name: string, key: string): (() => unknown) => {
+    const { follow } = credentials.to({ address: '127.0.0.1:8300', datacenter: 'dc1' })
+    const certificate = new X509Certificate(keysOf(key).current.certificate as string).raw
+    return () => follow?.({ certificate, end: () => ended.push(name) })
+  }
+  dial('old', old)()
+  dial('next', next)()
+  const finishHandshake = dial('late', old)
+  keys.read([next])()
+  finishHandshake()
+  expect(ended).toEqual(['old', 'late'])
 })
 
 test('a key that is dropped during the handshake opens no connection', async () => {
