@@ -1,4 +1,5 @@
 /** Policies, roles and global tokens, as tables that are replicated from the primary datacenter. */
+import { agentPolicies } from '../../access/agent-policies.ts'
 import { reservedIdPrefix } from '../../access/built-in.ts'
 import { mayCopy } from '../../access/origin.ts'
 import { anonymousAccessorId } from '../../base/failure.ts'
@@ -106,11 +107,17 @@ async function requireConsent(
     !new Set([...anonymous.policies, ...anonymous.roles]).isSubsetOf(
       new Set([...record.policies, ...record.roles]),
     )
+  // Every cluster with a key has these policies under the same IDs, so an edit is overwritten, not removed.
+  const replacesEdit = (record: Copied): boolean => {
+    const initial = agentPolicies.find(({ id }) => id === idOf(record))
+    const own = initial && access.one('policies', initial.id).run().value
+    return !!own && 'rules' in record && ![initial.rules, record.rules].includes(own.rules)
+  }
   const hasExpired = (record: Copied): boolean =>
     'accessorId' in record && (record.expiresAtMs || Infinity) <= registry.nowMs()
   const lost = [
     ...removed.filter((record) => !isBuiltIn(record) && !hasExpired(record)),
-    ...changed.filter(replacesLinks),
+    ...changed.filter((record) => replacesLinks(record) || replacesEdit(record)),
   ]
   const isRelated = (): boolean =>
     rows.some((row) => !isBuiltIn(row) && access.one(kind, idOf(row)).run().value)

@@ -1,7 +1,7 @@
 /** The policies and tokens that a secured cluster creates for itself. Pure. */
+import { agentPolicies } from '../../../access/agent-policies.ts'
 import * as builtIn from '../../../access/built-in.ts'
 import { tokenWithPolicies, withHashes } from '../../../access/new-token.ts'
-import { policyTemplate } from '../../../access/templates.ts'
 import type { Registry } from '../../../ports/registry.ts'
 import { accessTables } from '../../../state/access-reader.ts'
 import type { PolicyData, TokenData } from '../../../state/access.ts'
@@ -75,25 +75,10 @@ export function derivedToken(
   return tokenWithPolicies({ ...ids, description, policies: [builtIn.managementPolicyId] }, source)
 }
 
-const policies = [
-  {
-    id: builtIn.hostsPolicyId,
-    name: 'hosts',
-    description: 'What every agent may do, besides writing its own node',
-    rules: policyTemplate('builtin/dns')?.template ?? '',
-  },
-  {
-    id: builtIn.serversPolicyId,
-    name: 'servers',
-    description: 'Lets the servers write their nodes',
-    rules: 'node_prefix "" {\n  policy = "write"\n}\n',
-  },
-]
-
 /** A restored backup may lack them, and may use their names. */
 export function missingPolicies(source: Source): PolicyData[] {
   const { access } = source.state
-  return policies
+  return agentPolicies
     .filter(({ id }) => !access.one('policies', id).run().value)
     .map((policy) =>
       access.named('policies', policy.name).run().value

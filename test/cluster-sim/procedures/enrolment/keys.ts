@@ -1,5 +1,6 @@
 /** Replacing the cluster key, and datacenters that share it. */
 import { expect } from 'vitest'
+import { hostsPolicyId } from '../../../../src/access/built-in.ts'
 import { until } from '../../host/sample-cluster.ts'
 import { stopAll } from '../identity/scenes.ts'
 import { ip, type Agent, type Procedure, type Site } from '../site.ts'
@@ -45,6 +46,14 @@ async function hostIn(secondary: Secured): Promise<Agent> {
     return (await secondary.resolve(host, 'web.service.dc1.consul')) === webAddress
   })
   return host
+}
+
+function hasReplicated(secondary: Secured): Promise<void> {
+  return until(secondary.site.world, 'the tokens are replicated', async () => {
+    return (
+      (await secondary.call<{ ReplicatedTokenIndex: number }>('GET acl/replication')).ReplicatedTokenIndex > 0
+    )
+  })
 }
 
 export const keyChanges: Readonly<Record<string, Procedure>> = {
@@ -94,15 +103,54 @@ export const keyChanges: Readonly<Record<string, Procedure>> = {
     for (const server of primary.servers) server.start()
     const west = await hostIn(secondary)
 
-    await until(site.world, 'the tokens are replicated', async () => {
-      return (
-        (await secondary.call<{ ReplicatedTokenIndex: number }>('GET acl/replication')).ReplicatedTokenIndex >
-        0
-      )
-    })
+    await hasReplicated(secondary)
     await stopAll([...primary.servers, ...secondary.servers, west])
     for (const agent of [...secondary.servers, west]) agent.start()
     await secondary.serves(west)
+  },
+
+  async 'a primary that is added later replaces the policy of hosts, but an edited one only with consent'(
+    site,
+  ) {
+    const edit = (cluster: Secured, key: string): Promise<unknown> =>
+      cluster.call(`PUT acl/policy/${hostsPolicyId}`, {
+        Name: 'hosts',
+        Rules: `key "${key}" { policy = "read" }`,
+      })
+    const has = (cluster: Secured, key: string): Promise<void> =>
+      until(site.world, `the policy is that of ${key}`, async () =>
+        (await cluster.call<{ Rules: string }>(`GET acl/policy/${hostsPolicyId}`)).Rules.includes(key),
+      )
+    const primary = await Secured.found(site, { at: [1] })
+    const found = (at: number, datacenter: string): Promise<Secured> =>
+      Secured.found(site, { at: [at], key: primary.keys[0] as string, settings: { datacenter } })
+    const [edited, plain] = [await found(11, 'dc2'), await found(21, 'dc3')]
+    await edit(primary, 'dc1')
+    await edit(edited, 'dc2')
+    for (const { first } of [edited, plain])
+      (await first.stop()).start({ primary_datacenter: 'dc1', retry_join_wan: [ip(1)] })
+    await has(plain, 'dc1')
+    await edited.first.raises('replication-needs-consent')
+    await has(edited, 'dc2')
+    await edited.call('PUT config-accept-primary')
+    await has(edited, 'dc1')
+  },
+
+  async 'a secondary is promoted, the old primary returns as its secondary, and the key is replaced'(site) {
+    const former = await Secured.found(site, { at: [1] })
+    const settings = { datacenter: 'dc2', primary_datacenter: 'dc1', retry_join_wan: [ip(1)] }
+    const promoted = await Secured.found(site, { at: [11], key: former.keys[0] as string, settings })
+    const [east, west] = [await former.enrol('east', 9), await promoted.enrol('west', 19)]
+    await hasReplicated(promoted)
+    await stopAll([former.first, promoted.first])
+    promoted.first.start({ primary_datacenter: 'dc2', retry_join_wan: [] })
+    await promoted.serves(west)
+    expect((await west.ask('PUT', 'acl/bootstrap', '', { token: '' })).status).toBe(403)
+    former.first.start({ primary_datacenter: 'dc2', retry_join_wan: [ip(11)] })
+    await hasReplicated(former)
+    await promoted.replaceKey(former)
+    await former.serves(east)
+    await promoted.serves(west, await promoted.enrol('new', 20))
   },
 
   async 'the key is replaced in two datacenters'(site) {
