@@ -80,7 +80,11 @@ export class Envelope {
     if (!this.#ring) return body
     const plain = open(body, this.#ring, this.#label)
     if (plain) return plain
-    return this.#plaintextAllowed ? body : 'a packet that is not encrypted with any of our keys'
+    if (this.#plaintextAllowed) return body
+    const refusal = 'a packet that is not encrypted with any of our keys'
+    return this.#ring.remedy
+      ? `${refusal}; this is normal until a new or returning agent has fetched the gossip key`
+      : refusal
   }
 
   /** Whether a packet that `openPacket` accepted was encrypted with our primary key. */

@@ -98,6 +98,8 @@ export const lives: Readonly<Record<string, Procedure>> = {
       cluster.servers.push(cluster.server(at).start({ retry_join: [cluster.first.machine.address] }))
       await cluster.isUp()
     }
+    const refusals = site.log.filter((line) => line.includes('not encrypted with any of our keys'))
+    expect(new Set(refusals.map((line) => line.includes('this is normal until')))).toEqual(new Set([true]))
     await cluster.serves((await host.stop()).start())
     await cluster.enrol('new', 10)
   },
