@@ -1,13 +1,19 @@
-const notUtf8 = 'this is not UTF-8 text; save it as UTF-8'
-
 /** Drops a byte-order mark. Throws a `SyntaxError` for other encodings, because a guess could corrupt names and passwords. */
 export function decodeText(bytes: Uint8Array): string {
-  // Without a byte-order mark, ASCII in UTF-16 is also valid UTF-8, with a NUL beside each character.
-  if (bytes.length > 1 && (bytes[0] === 0) !== (bytes[1] === 0)) throw new SyntaxError(notUtf8)
+  const before = textBeforeBadByte(bytes)
+  if (before === undefined) return new TextDecoder().decode(bytes)
+  const place = before && `${placeAt(before, before.length)}: `
+  throw new SyntaxError(`${place}this is not UTF-8 text; save it as UTF-8`)
+}
+
+/** Undefined if all is UTF-8. Empty for UTF-16, which is valid UTF-8 if it has only ASCII and no byte-order mark. */
+export function textBeforeBadByte(bytes: Uint8Array): string | undefined {
+  if (bytes.length > 1 && (bytes[0] === 0) !== (bytes[1] === 0)) return ''
   try {
-    return new TextDecoder('utf-8', { fatal: true }).decode(bytes)
+    new TextDecoder('utf-8', { fatal: true }).decode(bytes)
+    return undefined
   } catch {
-    throw new SyntaxError(notUtf8)
+    return new TextDecoder().decode(bytes).split('\uFFFD', 1)[0]
   }
 }
 

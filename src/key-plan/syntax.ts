@@ -1,6 +1,6 @@
 /** Checks the syntax of values. Each parser is loaded at its first use. */
-import { decodeText } from '../formats/text.ts'
-import type { Fault } from './problem.ts'
+import { decodeText, textBeforeBadByte } from '../formats/text.ts'
+import { faultAt, type Fault } from './problem.ts'
 
 export const formats = ['json', 'jsonc', 'yaml', 'toml', 'xml', 'none'] as const
 export type Format = (typeof formats)[number]
@@ -18,11 +18,9 @@ export function formatOf(name: string): Format {
 
 /** The text for a parser: without a byte-order mark, and with LF at the ends of lines. */
 export function decode(bytes: Uint8Array): string | Fault {
-  try {
-    return withLf(decodeText(bytes))
-  } catch {
-    return { code: 'not-utf8' }
-  }
+  const before = textBeforeBadByte(bytes)
+  if (before === undefined) return withLf(decodeText(bytes))
+  return before === '' ? { code: 'not-utf8' } : faultAt('not-utf8', before, before.length)
 }
 
 /** Resolves with the first fault, if there is one. */

@@ -121,7 +121,7 @@ describe('files', () => {
     [
       'Latin-1',
       Buffer.from('node_name = "a"\nnode_meta { who = "B\u00fcro" }', 'latin1'),
-      'this is not UTF-8 text; save it as UTF-8',
+      'At 2:21: this is not UTF-8 text; save it as UTF-8',
     ],
   ])('with %s are read correctly or rejected, never garbled', (_, bytes, problem) => {
     const file = join(folder, 'encoded.hcl')

@@ -41,7 +41,10 @@ test('other encodings and endless nesting are faults', async () => {
   expect(await checkSyntax(Buffer.from('\uFEFF{}', 'utf16le'), 'json')).toEqual({ code: 'not-utf8' })
   expect(await checkSyntax(Buffer.from('a: 1\nb: ü', 'latin1'), 'yaml')).toEqual({
     code: 'not-utf8',
+    line: 2,
+    column: 4,
   })
+  expect(await checkSyntax(Buffer.from('a: 1', 'utf16le'), 'yaml')).toEqual({ code: 'not-utf8' })
   expect(await checkSyntax(bytesOf('['.repeat(100_000)), 'json')).toEqual({ code: 'too-deep' })
 })
 
