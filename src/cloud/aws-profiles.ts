@@ -38,6 +38,8 @@ export async function fromChosenProfile(
 
 /** A setting that decides the identity, in a form that the AWS CLI reads and the SDK skips. */
 const withColon = /^[ \t]*((?:aws|credential|external|role|source|sso|web_identity)_\w+)[ \t]*:/im
+/** The SDK skips this section too, and without a default profile the host's identity applies. */
+const paddedDefault = /^[ \t]*\[(?!(?:profile )?default\])[ \t]*(?:profile[ \t]+)?default[ \t]*\]/m
 
 /** The SDK takes a file that it cannot read or decode for an empty one. That is only right for a home directory that is closed to a service. */
 async function readable(
@@ -51,7 +53,9 @@ async function readable(
     throw new Error(`cannot read ${file} (${code}); check that file and its permissions, or ${variable}`)
   })
   try {
-    const [, skipped] = withColon.exec(decodeText(bytes)) ?? []
+    const text = decodeText(bytes)
+    if (paddedDefault.test(text)) throw new SyntaxError('write "[default]", without spaces')
+    const [, skipped] = withColon.exec(text) ?? []
     if (skipped) throw new SyntaxError(`write "${skipped} = VALUE", without a colon`)
   } catch (error) {
     throw new Error(`${file}: ${(error as Error).message}`, { cause: error })
@@ -70,6 +74,7 @@ async function fromProfile(
   const fail = (reason: string): never => {
     throw new Error(`${label} ${reason}`)
   }
+  if (!profiles[name] && name.includes(' ')) fail('has a space in its name; rename it')
   const written =
     profiles[name] ??
     fail(`is not in ${files.configFilepath} or ${files.filepath}; add it, or correct its name`)

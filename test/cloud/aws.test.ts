@@ -416,6 +416,7 @@ test.each<[string | Record<string, string>, string]>([
     { AWS_PROFILE: 'half' },
     'aws_access_key_id is set in the AWS profile "half"; set aws_secret_access_key too',
   ],
+  [{ AWS_PROFILE: 'my team' }, 'the AWS profile "my team" has a space in its name; rename it'],
   [{ AWS_PROFILE: 'sso' }, 'aws sso login'],
   [{ AWS_PROFILE: 'failing' }, '"failing" failed (3) expired'],
   [{ AWS_PROFILE: 'loop' }, 'is its own source_profile; give it keys'],
@@ -432,6 +433,9 @@ test.each<[string | Record<string, string>, string]>([
 
 test.each<[string, BufferEncoding, string]>([
   ['[default]\naws_access_key_id: a\naws_secret_access_key: s', 'utf8', 'write "aws_access_key_id = VALUE"'],
+  ['[default]\naws_access_key_id = a\naws_secret_access_key = s', 'utf16le', 'save it as UTF-8'],
+  ['[ default ]\naws_access_key_id = a\naws_secret_access_key = s', 'utf8', 'write "[default]"'],
+  ['[profile  default]\naws_access_key_id = a\naws_secret_access_key = s', 'utf8', 'write "[default]"'],
   ['[default]\nROLE_ARN : a', 'utf8', 'write "ROLE_ARN = VALUE"'],
   ['\uFEFF[default]\naws_access_key_id = a\naws_secret_access_key = s', 'utf16le', 'save it as UTF-8'],
 ])(
