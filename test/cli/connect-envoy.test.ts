@@ -109,6 +109,7 @@ test.each([
   ['-admin-bind 0.0.0.0:19001', '127.0.0.1:19001'],
   ['-admin-bind 0.0.0.0:19001 -address 198.51.100.4 -bind-address a=0.0.0.0:80', '127.0.0.1:19001'],
   ['-grpc-addr unix:///run/grpc.sock', '127.0.0.1:19000'],
+  ['-grpc-addr 0.0.0.0:8502', '127.0.0.1:19000'],
   ['-envoy-ready-bind-address 0.0.0.0 -envoy-ready-bind-port 9000', '127.0.0.1:9000'],
   [`${remote} -envoy-ready-bind-address 198.51.100.4 -envoy-ready-bind-port 9000`, '198.51.100.4:9000'],
   [

@@ -93,7 +93,7 @@ function readyPort(flags: EnvoyFlags): Address | undefined {
 
 /** Envoy always has this port, and a new one could collide with a listener. Throws if the agent cannot reach it. */
 function adminPort({ admin, agent }: EnvoyPlaces, lan: Address, host: Host): Address {
-  const isAgentHere = 'path' in agent || isOwn(agent.host, host)
+  const isAgentHere = 'path' in agent || isAnyAddress(agent.host) || isOwn(agent.host, host)
   // Behind NAT, a host may not reach its own public address.
   const reached = isAnyAddress(admin.host) ? { ...admin, host: isAgentHere ? '' : lan.host } : admin
   if (admin.port > 0 && (isAgentHere || (reached.host !== '' && !isLoopback(reached.host)))) return reached
