@@ -81,16 +81,25 @@ export class Gates implements ClusterRules {
     if (this.admits(theirs) || isMeetingPoint) return undefined
     if (!isAnswer && !hasServers) belonging.cues.notify()
     if (!isAnswer && isJoin && hasData && servers.length === 0) this.#waiting.note(theirs, from.host)
-    const remedy = hasData
-      ? 'a server never changes its cluster; see "Two clusters" in docs/recovery.md'
-      : 'to move this agent there, run "proconsul join -move ADDRESS"'
-    return this.#refusal('That agent', theirs) + (isAnswer && hasServers ? `; ${remedy}` : '')
+    const remedy = isAnswer && hasServers ? `; ${this.#remedy(theirs, members)}` : ''
+    return this.#refusal('That agent', theirs) + remedy
   }
 
   conditions(): readonly Condition[] {
-    const { belonging, directory } = this.#parts
-    const adopted = directory.alive().flatMap(({ adopts = [] }) => adopts)
-    return this.#waiting.conditions(belonging.clusterId ?? '', adopted)
+    return this.#waiting.conditions(this.#parts.belonging.clusterId ?? '', this.#adopted())
+  }
+
+  #adopted(): string[] {
+    return this.#parts.directory.alive().flatMap(({ adopts = [] }) => adopts)
+  }
+
+  #remedy(theirs: string, members: Meeting['members']): string {
+    if (!this.#parts.belonging.hasData) return 'to move this agent there, run "proconsul join -move ADDRESS"'
+    if (members.some((member) => member.status === 'alive' && serverOf(member)))
+      return 'a server never changes its cluster; see "Two clusters" in docs/recovery.md'
+    return this.#adopted().includes(theirs)
+      ? 'it is adopted, and has now been asked to move here; check "proconsul members" in a moment'
+      : `it has lost its servers, so to move it here, run "proconsul operator adopt ${theirs}", and join it again`
   }
 
   #refusal(who: string, mark: string): string {

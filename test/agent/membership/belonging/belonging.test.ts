@@ -135,6 +135,20 @@ test.each<[string, PoolMember[], string, string | undefined]>([
   )
 })
 
+test.each<[string, PoolMember[], string, string?]>([
+  ['has servers', [theirClient, other], 'a server never changes its cluster'],
+  ['knows no server', [theirClient], '"proconsul operator adopt bbbbbbbb"'],
+  ['is adopted', [theirClient], 'asked to move here', 'bbbbbbbb'],
+  ['has lost its servers', [theirClient, { ...other, status: 'failed' }], 'operator adopt bbbbbbbb'],
+])(
+  'a server that joins an agent of another cluster that %s names the remedy',
+  (_, members, remedy, adopts = '') => {
+    const { fake, gates } = agent('server')
+    fake.tell('join', { ...own, tags: { ...own.tags, adopts } })
+    expect(gates.refuseState(state(members, { mark: 'bbbbbbbb' }))).toContain(remedy)
+  },
+)
+
 test.each<[string, Meeting, string[]]>([
   ['joins without servers', state([theirClient], call), ['agents-waiting']],
   ['has servers', state([theirClient, other], call), []],
