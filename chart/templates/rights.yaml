@@ -18,6 +18,7 @@ rules:
   - { apiGroups: [""], resources: [services, nodes], verbs: [list, watch] }
   - { apiGroups: [discovery.k8s.io], resources: [endpointslices], verbs: [list, watch] }
   - { apiGroups: [""], resources: [pods], verbs: [get, list, watch] }
+  - { apiGroups: [apps], resources: [deployments, statefulsets, daemonsets], verbs: [list, watch] }
   - { apiGroups: [""], resources: [namespaces], resourceNames: [kube-system], verbs: [get] }
   {{- end }}
   {{- if .Values.logins }}

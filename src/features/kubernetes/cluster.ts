@@ -12,6 +12,7 @@ import { Mirror } from './mirror.ts'
 import {
   keyOf,
   nodes,
+  pendingKinds,
   services,
   slices,
   type Endpoint,
@@ -20,7 +21,7 @@ import {
   type Service,
   type Slice,
 } from './objects.ts'
-import { PendingPods } from './pending.ts'
+import { PendingObjects } from './pending.ts'
 import type { KubernetesSettings } from './settings.ts'
 
 export interface DesiredState {
@@ -53,8 +54,8 @@ export class Cluster {
   readonly mirrors: readonly (Mirror<Service> | Mirror<Slice> | Mirror<NodeAddresses>)[]
   readonly #server: ApiServer
   readonly #nodes: Mirror<NodeAddresses>
-  /** Not among `mirrors`: the sync goes on if it may not list pods. */
-  readonly #pending: PendingPods
+  /** Not among `mirrors`: the sync goes on if it may not list these. */
+  readonly #pending: readonly PendingObjects[]
   readonly #settings: KubernetesSettings
   /** Both maps are keyed by Service key. A cached plan is dropped when one of its inputs changes. */
   readonly #slicesOf = new Map<string, Set<Slice>>()
@@ -70,13 +71,17 @@ export class Cluster {
       onObject: (_, before, after) => this.#replaceSlice(before, after),
     })
     this.#nodes = new Mirror(nodes, { ...parts, onObject: () => this.#dropNodePorts() })
-    this.#pending = new PendingPods({ ...parts, onStuck: (namespace) => this.#dropPlansIn(namespace) })
+    this.#pending = pendingKinds.map(
+      (kind) => new PendingObjects(kind, { ...parts, onStuck: (namespace) => this.#dropPlansIn(namespace) }),
+    )
     this.mirrors = [this.services, this.slices, ...(settings.register ? [this.#nodes] : [])]
   }
 
   async run(cancellation: Cancellation): Promise<void> {
-    const all = this.#settings.register ? [...this.mirrors, this.#pending.mirror] : this.mirrors
-    cancellation.onCancel(() => this.#pending.stop())
+    const all = this.#settings.register
+      ? [...this.mirrors, ...this.#pending.map(({ mirror }) => mirror)]
+      : this.mirrors
+    for (const pending of this.#pending) cancellation.onCancel(() => pending.stop())
     await Promise.all(all.map((mirror) => mirror.run(cancellation)))
   }
 
@@ -121,6 +126,9 @@ export class Cluster {
     const foreign = this.#liveInOtherNamespaces(
       [...stored.values()].filter(({ service }) => !instances.has(service.ID)),
     )
+    const forbidden = this.#pending.flatMap(({ mirror }) =>
+      isRefusal(mirror.failure?.error, 403) ? mirror.kind.resource : [],
+    )
     return {
       instances: foreign.length === 0 ? instances : new Map([...instances, ...this.#withReadiness(foreign)]),
       names: new Set(plans.flatMap(({ name }) => name ?? [])),
@@ -130,7 +138,7 @@ export class Cluster {
         ...[...new Set(foreign.map(namespaceOf))].map(foreignProblem),
         ...plans.flatMap(({ problems }) => problems),
         ...collisionsOf(sorted),
-        ...(isRefusal(this.#pending.mirror.failure?.error, 403) ? [pendingProblem] : []),
+        ...(forbidden.length > 0 ? [pendingProblem(forbidden.join(', '))] : []),
       ],
     }
   }
@@ -194,7 +202,7 @@ export class Cluster {
     return planOf(service, own, {
       settings,
       nodes: this.#nodes.objects,
-      stuckPodOf: (each) => this.#pending.stuckPodOf(each),
+      stuckOf: (each) => this.#pending.flatMap((pending) => pending.stuckOf(each) ?? [])[0],
     })
   }
 
@@ -224,8 +232,8 @@ export class Cluster {
 
 const namespaceOf = ({ service }: Entry): string => service.Meta?.['external-k8s-ns'] ?? ''
 
-const pendingProblem =
-  'The agent is not allowed to watch pods, so a Service whose pods never start raises no alert; add list and watch on pods to its ClusterRole'
+const pendingProblem = (resources: string): string =>
+  `The agent is not allowed to watch ${resources}, so a Service whose pods never start may raise no alert; add list and watch on ${resources} to its ClusterRole`
 
 const foreignProblem = (namespace: string): string =>
   `The instances from the namespace ${namespace} are no longer in sync with their Services, because this agent's settings exclude it; ` +

@@ -2,7 +2,7 @@
 import { hash } from 'node:crypto'
 import type { Service as CatalogEntry } from '../../../sdk/src/gen/api.ts'
 import { isSelected, templateOf, type Report, type Template } from './annotations.ts'
-import type { Endpoint, NodeAddresses, PendingPod, Port, Service, Slice } from './objects.ts'
+import type { Endpoint, NodeAddresses, Pending, Port, Service, Slice } from './objects.ts'
 import type { KubernetesSettings } from './settings.ts'
 
 /** A service instance as the HTTP API reads and writes it. */
@@ -32,7 +32,7 @@ export interface Plan {
 export interface InstanceContext {
   readonly settings: KubernetesSettings
   readonly nodes: ReadonlyMap<string, NodeAddresses>
-  readonly stuckPodOf?: (service: Service) => PendingPod | undefined
+  readonly stuckOf?: (service: Service) => Pending | undefined
 }
 
 interface EndpointGroup {
@@ -70,7 +70,7 @@ export function planOf(service: Service, slices: readonly Slice[], around: Insta
   const terminating = all.flatMap(({ isTerminating, target }) =>
     isTerminating && target ? [target.uid] : [],
   )
-  const stuck = all.every(({ isTerminating }) => isTerminating) ? around.stuckPodOf?.(service) : undefined
+  const stuck = all.every(({ isTerminating }) => isTerminating) ? around.stuckOf?.(service) : undefined
   const missing = stuck
     ? [instanceAt(placeOfStuck(stuck), service.namespace, { ...template, defaultPort: undefined })]
     : []
@@ -78,8 +78,8 @@ export function planOf(service: Service, slices: readonly Slice[], around: Insta
 }
 
 /** One critical instance, without an address or a port, stands for the pods that a Service is missing. */
-function placeOfStuck({ namespace, name, uid, reason = 'Pending' }: PendingPod): EndpointGroup {
-  const target = { kind: 'Pod', name, uid }
+function placeOfStuck({ kind, namespace, name, uid, reason }: Pending): EndpointGroup {
+  const target = { kind, name, uid }
   const endpoint = {
     address: '',
     isReady: false,
@@ -88,8 +88,7 @@ function placeOfStuck({ namespace, name, uid, reason = 'Pending' }: PendingPod):
     node: undefined,
     zone: undefined,
   }
-  const stuckReason = `it has not started (${reason})`
-  return { ...placeOf({ ...endpoint, stuckReason }, '', []), key: `${namespace}/${name}` }
+  return { ...placeOf({ ...endpoint, stuckReason: reason }, '', []), key: `${namespace}/${name}` }
 }
 
 /**

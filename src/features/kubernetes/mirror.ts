@@ -41,7 +41,7 @@ const retryMs = exponentialBackoff({ min: 250, max: 4_000 })
 const gone = 410
 
 export class Mirror<Cached> {
-  readonly kind: Kind<Cached>
+  readonly kind: Kind<Cached | undefined>
   /** Keyed by `keyOf`. An incomplete list never changes this map. */
   readonly objects = new Map<string, Cached>()
   /** The last list was complete, and no event has been missed since. */
@@ -51,7 +51,7 @@ export class Mirror<Cached> {
   #attempt = new Cancellation()
   #failures = 0
 
-  constructor(kind: Kind<Cached>, parts: MirrorParts<Cached>) {
+  constructor(kind: Kind<Cached | undefined>, parts: MirrorParts<Cached>) {
     this.kind = kind
     this.#parts = parts
   }
@@ -96,7 +96,10 @@ export class Mirror<Cached> {
       page = await this.#parts.server.ask<Page>(this.#target(query.toString()), { cancellation })
       if (page.items === undefined || !page.metadata?.resourceVersion)
         throw new Error('the response is not a list')
-      for (const raw of page.items ?? []) listed.set(keyOf(raw.metadata), this.kind.read(raw))
+      for (const raw of page.items ?? []) {
+        const object = this.kind.read(raw)
+        if (object !== undefined) listed.set(keyOf(raw.metadata), object)
+      }
       if (listed.size > objectsMax) throw new Error(`there are more than ${objectsMax}`)
     } while (page.metadata.continue)
     for (const key of this.objects.keys()) if (!listed.has(key)) this.#set(key, undefined)

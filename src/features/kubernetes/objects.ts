@@ -1,4 +1,4 @@
-/** The fields of Services, EndpointSlices, Nodes and pending Pods that the agent caches. Pure. */
+/** The fields of Services, EndpointSlices, Nodes, pending Pods and controllers that the agent caches. Pure. */
 
 type Texts = Readonly<Record<string, string>>
 
@@ -29,6 +29,7 @@ export interface Kind<Cached> {
   readonly resource: string
   readonly group: string
   readonly fieldSelector?: string
+  /** An object that is read as undefined is not cached. */
   read(raw: RawObject): Cached
 }
 
@@ -126,7 +127,7 @@ export interface Endpoint {
   readonly target: { readonly kind: string; readonly name: string; readonly uid: string } | undefined
   readonly node: string | undefined
   readonly zone: string | undefined
-  /** Only for a pod that is stuck before it has an address: why. */
+  /** Only for a pod that is stuck before it has an address, or a controller without pods: why. */
   readonly stuckReason?: string
 }
 
@@ -198,25 +199,62 @@ export const nodes: Kind<NodeAddresses> = {
   },
 }
 
-export interface PendingPod extends Pick<Identity, 'namespace' | 'name' | 'uid'> {
+/** A pod that has not started, or a controller that wants pods and has none. */
+export interface Pending extends Pick<Identity, 'namespace' | 'name' | 'uid'> {
+  readonly kind: string
+  /** For a controller, the labels that its pods would have. */
   readonly labels: Texts
-  readonly isTerminating: boolean
-  /** Why the scheduler has not placed it, such as `Unschedulable`. */
-  readonly reason: string | undefined
+  readonly reason: string
 }
 
-interface RawPendingPod extends RawObject {
-  readonly status?: { readonly conditions?: readonly { readonly type?: string; readonly reason?: string }[] }
+interface RawStatus {
+  readonly conditions?: readonly {
+    readonly type?: string
+    readonly reason?: string
+    readonly message?: string
+  }[]
 }
 
-export const pendingPods: Kind<PendingPod> = {
+const pendingPods: Kind<Pending | undefined> = {
   resource: 'pods',
   group: '/api/v1',
   fieldSelector: 'status.phase=Pending',
-  read({ metadata, status }: RawPendingPod) {
+  read({ metadata, status }: RawObject & { readonly status?: RawStatus }) {
+    if (metadata?.deletionTimestamp !== undefined) return undefined
     const { namespace, name, uid } = identityOf(metadata)
-    const reason = status?.conditions?.find(({ type }) => type === 'PodScheduled')?.reason
-    const isTerminating = metadata?.deletionTimestamp !== undefined
-    return { namespace, name, uid, labels: metadata?.labels ?? {}, isTerminating, reason }
+    const cause = status?.conditions?.find(({ type }) => type === 'PodScheduled')?.reason ?? 'Pending'
+    const reason = `it has not started (${cause})`
+    return { kind: 'Pod', namespace, name, uid, labels: metadata?.labels ?? {}, reason }
   },
 }
+
+interface RawController extends RawObject {
+  readonly spec?: { readonly replicas?: number; readonly template?: RawObject }
+  /** The last two are how a DaemonSet counts. */
+  readonly status?: RawStatus & {
+    readonly replicas?: number
+    readonly desiredNumberScheduled?: number
+    readonly currentNumberScheduled?: number
+  }
+}
+
+const causeLengthMax = 500
+
+const controllersWithoutPods = (kind: string): Kind<Pending | undefined> => ({
+  resource: `${kind.toLowerCase()}s`,
+  group: '/apis/apps/v1',
+  read({ metadata, spec, status }: RawController) {
+    const wanted = spec?.replicas ?? status?.desiredNumberScheduled ?? 0
+    const created = status?.replicas ?? status?.currentNumberScheduled ?? 0
+    if (wanted === 0 || created > 0 || metadata?.deletionTimestamp !== undefined) return undefined
+    const { namespace, name, uid } = identityOf(metadata)
+    const cause = status?.conditions?.find(({ type }) => type === 'ReplicaFailure')?.message
+    const reason = `it has no pods${cause ? ` (${cause.slice(0, causeLengthMax)})` : ''}`
+    return { kind, namespace, name, uid, labels: spec?.template?.metadata?.labels ?? {}, reason }
+  },
+})
+
+export const pendingKinds: readonly Kind<Pending | undefined>[] = [
+  pendingPods,
+  ...['Deployment', 'StatefulSet', 'DaemonSet'].map(controllersWithoutPods),
+]

@@ -36,7 +36,7 @@ test('an agent whose watches have died lists again before it writes', async () =
   const { world, agent } = await running()
   const own = new Set(world.kube.watches.keys())
   world.agent({ name: 'b' })
-  await world.atOnce(() => world.kube.watches.size === 8)
+  await world.atOnce(() => world.kube.watches.size === 14)
   for (const watch of world.kube.watches.keys()) if (!own.has(watch)) world.kube.deaf.add(watch)
   setPods(world, { 'web-1': 'ready', 'web-2': 'ready' })
   await world.atOnce(() => world.instances().length === 2)

@@ -30,12 +30,40 @@ test('a service whose replacements never start is down, until one of them runs',
   expect(world.state()).toBe('passing')
 })
 
-test('without the right to watch pods, the sync goes on and names that right', async () => {
-  const world = await World.start()
-  world.kube.refuse = (what) => (what === 'list pods' ? 403 : undefined)
-  world.kube.put(service)
-  setPods(world, { 'web-1': 'ready' })
-  const agent = world.agent()
-  await world.inTime(() => world.pods() === 'web-1 passing' && agent.says('kubernetes-problems'))
-  expect(agent.says('kubernetes-problems')).toContain('add list and watch on pods')
+function aController(kind: string, replicas: number, status: object, name = 'web'): KubeObject {
+  const template = { metadata: { labels: { app: name } } }
+  return { kind, metadata: { namespace: 'shop', name }, spec: { replicas, template }, status }
+}
+
+const overQuota = { conditions: [{ type: 'ReplicaFailure', message: 'exceeded quota: small' }] }
+
+test.each([
+  ['Deployment', overQuota, 'the deployment shop/web is not ready: it has no pods (exceeded quota: small)'],
+  ['StatefulSet', { replicas: 0 }, 'the statefulset shop/web is not ready: it has no pods'],
+  ['DaemonSet', { desiredNumberScheduled: 2 }, 'the daemonset shop/web is not ready: it has no pods'],
+])('a service whose %s cannot create pods is down, until it wants none', async (kind, status, output) => {
+  const { world } = await running({ service })
+  const others = [aController(kind, 2, status, 'cart'), aPendingPod('cart-1', 'cart')]
+  world.kube.put(...others, aController(kind, 2, status))
+  setPods(world, { 'web-1': 'terminating' })
+  await world.atOnce(() => world.state() === 'absent')
+  await world.pass(stuckAfterMs - 5_000, 1_000)
+  expect(world.state()).toBe('absent')
+  await world.inTime(() => world.state() === 'down')
+  expect(world.instances().flatMap(({ checks }) => checks.map((check) => check.output))).toEqual([output])
+  world.kube.put(aController(kind, 0, {}))
+  await world.inTime(() => world.instances().length === 0)
 })
+
+test.each(['pods', 'deployments'])(
+  'without the right to watch %s, the sync goes on and names that right',
+  async (resource) => {
+    const world = await World.start()
+    world.kube.refuse = (what) => (what === `list ${resource}` ? 403 : undefined)
+    world.kube.put(service)
+    setPods(world, { 'web-1': 'ready' })
+    const agent = world.agent()
+    await world.inTime(() => world.pods() === 'web-1 passing' && agent.says('kubernetes-problems'))
+    expect(agent.says('kubernetes-problems')).toContain(`add list and watch on ${resource} to`)
+  },
+)
