@@ -9,6 +9,7 @@ export interface RecordedChange {
     readonly Key: string
     readonly Before?: ContentJson | null
     readonly After?: ContentJson | null
+    readonly WasHeld?: boolean
   }[]
   readonly Complete?: boolean
   readonly Reasons?: readonly string[]

@@ -7,6 +7,7 @@ import {
   planRevert,
   type Conflict,
   type RecordedChange,
+  type Revert,
 } from '../../key-plan/revert.ts'
 import type { AgentApi } from '../agent-api.ts'
 import { exitsOfWrites, exit, keyCommand, prefixOf, refusal } from '../kv/report.ts'
@@ -38,7 +39,7 @@ export const kvRevert = keyCommand({
     if (!flags['dry-run']) expectNamedNamespace(api)
     const doubt = areComplete(changes, flags.keys) ? undefined : describeGaps(changes, flags.keys)
     const { keys } = await listKeys(api, prefix, { consistent: true })
-    const { edits, ...planned } = finish(planRevert(changes, keys))
+    const { edits, ...planned } = withoutHeldKeys(finish(planRevert(changes, keys)), changes)
     // A split revert that was interrupted is finished by running it again.
     const conflicts = planned.conflicts.filter(
       ({ reason }) => !(flags.split && reason === 'already-reverted'),
@@ -75,6 +76,25 @@ export const kvRevert = keyCommand({
   },
 })
 
+type Obstacle = Conflict | { readonly key: string; readonly reason: 'was-held' }
+
+/** A leader's key that came back without its session or expiry would name a dead leader for ever. */
+function withoutHeldKeys(
+  { edits, conflicts }: Revert,
+  changes: readonly RecordedChange[],
+): Pick<Revert, 'edits'> & { readonly conflicts: readonly Obstacle[] } {
+  const held = new Set(
+    changes.flatMap(({ Keys }) => Keys.flatMap(({ Key, WasHeld }) => (WasHeld ? Key : []))),
+  )
+  const { refused = [], kept = [] } = Object.groupBy(edits, ({ key, after }) =>
+    after && held.has(key) ? 'refused' : 'kept',
+  )
+  return {
+    edits: kept,
+    conflicts: [...conflicts, ...refused.map(({ key }): Obstacle => ({ key, reason: 'was-held' }))],
+  }
+}
+
 async function readChanges(
   api: AgentApi,
   prefix: string,
@@ -94,11 +114,12 @@ async function readChanges(
   return changes
 }
 
-const conflictTexts: Readonly<Record<Conflict['reason'], string>> = {
+const conflictTexts: Readonly<Record<Obstacle['reason'], string>> = {
   changed: 'was changed again',
   'already-reverted': 'is already reverted',
   locked: 'is locked',
   expiring: 'expires',
+  'was-held': 'was locked or had an expiry, and would be permanent; let its application write it again',
 }
 
 const gapTexts: Readonly<Record<string, string>> = {

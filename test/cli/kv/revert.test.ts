@@ -2,6 +2,7 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { textReply } from '../../../src/api/replies.ts'
+import { level11 } from '../../../src/domain/format-level.ts'
 import { isFull } from '../../support/full.ts'
 import { atWrite, keyWorld, lostLeader, numbered, undoIn } from './world.ts'
 
@@ -36,7 +37,7 @@ test('a second sync writes nothing, and the printed undo restores every byte and
 })
 
 test('changes are listed, several unwind as one, and the next sync applies them again', async () => {
-  const world = await keyWorld({ a: '1', 'b?expire=1h': '1' })
+  const world = await keyWorld({ a: '1', b: '1' })
   await world.ask('DELETE /v1/kv/p/b')
   await world.from('sync', { a: '2', c: '2' })
   await world.from('sync', { a: '3' })
@@ -67,6 +68,22 @@ test('a later edit or lock is a conflict, which -partial leaves alone', async ()
   expect(world.keys()['b.json']).toBe('{}')
   expect((await world.kv(`revert -partial p ${index}`)).code).toBe(5)
   expect(world.keys()).toEqual({ a: 'theirs', 'b.json': '{', c: 'held' })
+})
+
+test('a deleted key that was locked or had an expiry does not come back as a permanent one', async () => {
+  const world = await keyWorld({ first: '1', 'x/lease?expire=1h': '1', 'x/plain': '1' })
+  world.registry.apply({ type: 'raise-format-level', level: level11 })
+  await world.lock('p/x/leader')
+  await world.ask('DELETE /v1/kv/p/x/?recurse')
+  const { index } = world.registry
+  expect(await world.kv(`revert p ${index}`)).toMatchObject({
+    code: 3,
+    stdout: expect.stringContaining('! p/x/lease (was locked or had an expiry'),
+    stderr: expect.stringContaining('Cannot revert p/x/leader, p/x/lease.'),
+  })
+  expect(world.keys()).toEqual({ first: '1' })
+  expect((await world.kv(`revert -partial p ${index}`)).code).toBe(5)
+  expect(world.keys()).toEqual({ first: '1', 'x/plain': '1' })
 })
 
 test.each([
