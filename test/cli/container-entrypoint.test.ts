@@ -1,6 +1,6 @@
 /** What the image does before the agent starts; the image itself is tried in `test/containers`. */
-import { spawnSync } from 'node:child_process'
-import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { execFileSync, spawnSync } from 'node:child_process'
+import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
@@ -18,7 +18,7 @@ function install(name: string, script: string): void {
 install('proconsul', 'for word; do printf "%s\\0" "$word"; done')
 install('consul', 'exec proconsul as consul "$@"')
 install('id', 'if [ "$*" = -u ]; then echo "$FAKE_USER"; else echo 1000; fi')
-install('chown', 'echo "$*" >> "$FAKE_CHOWN"')
+install('chown', '[ -n "$FAKE_CHOWN" ] || exec /bin/chown "$@"; echo "$*" >> "$FAKE_CHOWN"')
 install(
   'setpriv',
   `[ -z "$FAKE_POWERLESS" ] || exit 1
@@ -87,6 +87,34 @@ test('root becomes another user that owns the data directory, or continues if th
   )
   expect(run(['members'], { ...asRoot, FAKE_POWERLESS: '1' })).toEqual(['members'])
   expect(run(['members'], { ...asRoot, CONSUL_DISABLE_PERM_MGMT: '' })).toEqual(['members'])
+})
+
+/** The owner of each data directory in a volume. Those whose name ends in `consul` have Consul's log. */
+type Owners = Readonly<Record<string, number>>
+
+test.skipIf(process.getuid?.() !== 0).each<[Owners, string, number, Owners?]>([
+  [{ a: 1000, 'b-consul': 100 }, 'a', 1000],
+  [{ a: 1000, 'b-consul': 100 }, 'b-consul', 100],
+  [{ a: 1000, 'b-consul': 100 }, 'new', 1000],
+  [{ '.': 1000, 'old/consul': 100 }, '.', 1000],
+  [{ '.': 1000, consul: 100 }, 'consul', 100],
+  [{ 'a-consul': 100, 'b-consul': 7 }, 'b-consul', 7],
+  [{ a: 7, b: 8 }, 'b', 1000, { b: 1000 }],
+  [{ '.': 7, 'diverged/1': 7 }, '.', 1000, { '.': 1000, 'diverged/1': 1000 }],
+])('in a volume with %j, an agent in %s runs as %d, and takes no other data', (owners, used, user, taken) => {
+  const volume = mkdtempSync(join(folder, 'volume-'))
+  for (const [name, owner] of Object.entries(owners)) {
+    mkdirSync(join(volume, name, 'raft'), { recursive: true })
+    writeFileSync(join(volume, name, 'raft', name.endsWith('consul') ? 'raft.db' : 'CURRENT'), '')
+    execFileSync('chown', ['-R', String(owner), join(volume, name)])
+  }
+  const [become] = run(['agent', `-data-dir=${join(volume, used)}`], {
+    FAKE_USER: '0',
+    CONSUL_DATA_DIR: volume,
+  })
+  const found = Object.keys(owners).map((name) => [name, statSync(join(volume, name, 'raft')).uid])
+  expect(Object.fromEntries(found)).toEqual({ ...owners, ...taken })
+  expect(become).toContain(`--reuid=${user} `)
 })
 
 test("the variables of Consul's image have the same meaning", () => {
