@@ -10,7 +10,7 @@ import { isCloudSearch } from '../config/clouds.ts'
 import type { AgentConfig } from '../config/config.ts'
 import { allAddressesOf, isOnContainerBridge, type Host } from '../config/host.ts'
 import { contains, networkOf } from '../config/network.ts'
-import { readKnownMembers } from '../gossip/index.ts'
+import { readKnownMembers, readPastMembers } from '../gossip/index.ts'
 
 /** An agent that this one would contact. */
 export interface Contact {
@@ -70,7 +70,23 @@ async function readSavedRecords(config: AgentConfig): Promise<readonly SavedReco
     for (const [name, address] of await readMembers(config, pool))
       records.push({ address, isOwn: ownNames.includes(name), source: 'the saved members' })
   }
-  return records
+  return group?.records.length === 1 ? [...records, ...(await readPastHosts(config, ownNames))] : records
+}
+
+/**
+ * A cluster's only server often outlives its client agents or its switch in a power cut, and then has saved no live
+ * member. Agents at an address that this server has had itself ran on the same machine, as on a laptop.
+ */
+async function readPastHosts(
+  config: AgentConfig,
+  ownNames: readonly string[],
+): Promise<readonly SavedRecord[]> {
+  const file = snapshotFile(config, 'local')
+  const past = file === undefined ? [] : await readPastMembers(file).catch(() => [])
+  const own = new Set(past.flatMap(([name, address]) => (ownNames.includes(name) ? hostOf(address) : [])))
+  return [...new Set(past.map(([, address]) => address))]
+    .filter((address) => !own.has(hostOf(address)))
+    .map((address) => ({ address, isOwn: false, source: 'the former members' }))
 }
 
 /**

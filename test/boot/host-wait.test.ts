@@ -121,6 +121,14 @@ describe('an agent waits for an address', () => {
       '10.0.0.9',
     ],
     ['with only a Raft group', { group: ['10.0.0.4:8300', '10.0.0.9:8300'] }, '10.0.0.9 (in the Raft group)'],
+    [
+      'as the only server, whose client agents went down first',
+      {
+        group: ['10.0.0.4:8300'],
+        files: members('alive: web-1 10.0.0.4:8301', 'alive: c1 10.0.0.9:8301', 'not-alive: c1'),
+      },
+      '10.0.0.9 (in the former members)',
+    ],
     ['beside running containers', { ...joins('10.0.0.9'), addresses: [docker0] }, 'such as 172.17.0.1'],
     [
       'beside a link-local address',
@@ -157,6 +165,18 @@ describe('an agent starts at once', () => {
           'serf/remote.snapshot': 'alive: first.dc1 192.168.1.5:8302\n',
           'server-origin.json': origin,
         },
+      },
+    ],
+    [
+      'as a single server whose former client agent ran beside it, in another network',
+      {
+        group: ['10.0.0.4:8300'],
+        files: members(
+          'alive: web-1 192.168.1.5:8301',
+          'alive: c1 192.168.1.5:9301',
+          'not-alive: c1',
+          'alive: web-1 10.0.0.4:8301',
+        ),
       },
     ],
     [

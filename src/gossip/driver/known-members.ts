@@ -20,12 +20,18 @@ const lineBytesTypical = 128
 const syncedMembersMax = 32
 /** In larger pools, a member's line waits this long for others. In a storm, every agent would otherwise write for each host. */
 const memberDelayMs = 500
+/** How many of the latest joins a rewrite keeps for `readPastMembers`, even if those members are gone. */
+const joinsKept = 32
 const clockWords = { member: 'clock', event: 'event-clock', query: 'query-clock' } as const
 const clockKinds = ['member', 'event', 'query'] as const
 const leaveLine = 'leave\n'
 const noClocks: Clocks = { member: 0, event: 0, query: 0 }
 
+type Join = readonly [name: string, address: string]
+
 interface Content {
+  /** Oldest first. */
+  readonly joins: readonly Join[]
   readonly alive: Map<string, string>
   readonly clocks: Clocks
 }
@@ -35,6 +41,7 @@ export class KnownMembers {
   readonly #log: Logger
   /** From name to `host:port`. */
   readonly #alive: Map<string, string>
+  #joins: readonly Join[]
   #clocks: Clocks
   #pending = ''
   #writtenBytes: number
@@ -50,6 +57,7 @@ export class KnownMembers {
     this.#path = path
     this.#log = log
     this.#alive = content.alive
+    this.#joins = content.joins.reduce(withJoin, [])
     this.#clocks = content.clocks
     this.#writtenBytes = content.bytes
   }
@@ -99,6 +107,7 @@ export class KnownMembers {
     // A member that restarted at another address may never have failed.
     if (kind === 'join' || (kind === 'update' && this.#alive.get(name) !== address)) {
       this.#alive.set(name, address)
+      this.#joins = withJoin(this.#joins, [name, address])
       this.#appendSoon(`alive: ${name} ${address}\n`)
     } else if (kind === 'leave' || kind === 'failed') {
       this.#alive.delete(name)
@@ -165,9 +174,12 @@ export class KnownMembers {
   }
 
   async #compact(): Promise<void> {
+    const gone = this.#joins
+      .filter(([name, address]) => this.#alive.get(name) !== address)
+      .map(([name, address]) => `alive: ${name} ${address}\nnot-alive: ${name}\n`)
     const members = this.list().map(([name, address]) => `alive: ${name} ${address}\n`)
     const clocks = clockKinds.map((kind) => clockLine(this.#clocks, kind))
-    const text = [...members, ...clocks, ...(this.#left ? [leaveLine] : [])].join('')
+    const text = [...gone, ...members, ...clocks, ...(this.#left ? [leaveLine] : [])].join('')
     this.#pending = ''
     this.#needsRewrite = false
     this.#writtenBytes = this.#compactedBytes = text.length
@@ -183,6 +195,16 @@ export async function readKnownMembers(
   return replay(await readFile(path, 'utf8'), rejoinAfterLeave).alive
 }
 
+/** Like `readKnownMembers`, but with members that have failed or left, and with their earlier addresses. */
+export async function readPastMembers(path: string): Promise<readonly Join[]> {
+  return replay(await readFile(path, 'utf8'), true).joins
+}
+
+function withJoin(joins: readonly Join[], join: Join): readonly Join[] {
+  const others = joins.filter(([name, address]) => name !== join[0] || address !== join[1])
+  return [...others, join].slice(-joinsKept)
+}
+
 function clockLine(clocks: Clocks, kind: keyof Clocks): string {
   return `${clockWords[kind]}: ${clocks[kind]}\n`
 }
@@ -190,17 +212,21 @@ function clockLine(clocks: Clocks, kind: keyof Clocks): string {
 /** Unknown lines are ignored. */
 function replay(text: string, rejoinAfterLeave: boolean): Content {
   const alive = new Map<string, string>()
+  const joins: Join[] = []
   let clocks = noClocks
   for (const line of text.split('\n')) {
     const joined = /^alive: (.+) (\S+:\d+)$/.exec(line)
     const clock = clockKinds.find((kind) => line.startsWith(`${clockWords[kind]}: `))
-    if (joined) alive.set(joined[1] as string, joined[2] as string)
-    else if (line.startsWith('not-alive: ')) alive.delete(line.slice('not-alive: '.length))
+    if (joined) {
+      const [, name = '', address = ''] = joined
+      alive.set(name, address)
+      joins.push([name, address])
+    } else if (line.startsWith('not-alive: ')) alive.delete(line.slice('not-alive: '.length))
     else if (clock) clocks = { ...clocks, [clock]: Number(/\d{1,15}$/.exec(line)?.[0] ?? 0) }
     else if (line === 'leave' && !rejoinAfterLeave) {
       alive.clear()
       clocks = noClocks
     }
   }
-  return { alive, clocks }
+  return { alive, joins, clocks }
 }

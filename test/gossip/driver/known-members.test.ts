@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { silentLogger } from '../../../src/base/logger.ts'
-import { KnownMembers, readKnownMembers } from '../../../src/gossip/driver/known-members.ts'
+import { KnownMembers, readKnownMembers, readPastMembers } from '../../../src/gossip/driver/known-members.ts'
 import type { MemberEvent } from '../../../src/gossip/ports.ts'
 import { eventually } from '../../support/eventually.ts'
 
@@ -107,6 +107,16 @@ test('the file is compacted as it grows', async () => {
   const again = await open()
   expect(again.list()).toEqual([['lasting', '10.0.0.1:8301']])
   expect(again.clocks).toEqual({ member: 3, event: 7, query: 2 })
+})
+
+test('compaction keeps the members that are gone, but a start does not contact them', async () => {
+  await writeFile(file, `alive: gone 10.0.0.9:8301\nnot-alive: gone\n${'# old\n'.repeat(30_000)}`)
+  const known = await open()
+  known.record(event('join', 'one'))
+  await known.close()
+  expect((await readFile(file)).length).toBeLessThan(1_000)
+  expect((await readPastMembers(file)).map(([name]) => name)).toEqual(['gone', 'one'])
+  expect((await open()).list()).toEqual([['one', '10.0.0.1:8301']])
 })
 
 test('without a writable folder the pool still works, but remembers nothing', async () => {
