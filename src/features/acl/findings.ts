@@ -1,6 +1,7 @@
 /** What `migrate` reports about a Consul cluster's ACLs. Pure. */
 import { readPolicy } from '../../access/read-policy.ts'
 import { about, refusalsOf, type Findings } from '../../archive/finding.ts'
+import { isVoid } from '../../records/decode.ts'
 import { compileSelector, jwtFields, kubernetesFields } from './login/selector.ts'
 import { authMethods, bindingRules, policies } from './tables.ts'
 
@@ -10,6 +11,12 @@ const selectorFields = new Map([
   ['kubernetes', kubernetesFields],
   ['oidc', jwtFields],
 ])
+
+/** Consul ignores the case of these names. */
+const isSet = (config: Readonly<Record<string, unknown>>, setting: string): boolean =>
+  Object.entries(config).some(
+    ([name, value]) => name.toLowerCase() === setting.toLowerCase() && !isVoid(value),
+  )
 
 export const findings: Findings = (recordsOf) => {
   const methods = recordsOf(authMethods)
@@ -30,6 +37,13 @@ export const findings: Findings = (recordsOf) => {
       ),
       'different',
       'New tokens from these auth methods expire after 8 hours, unless you set MaxTokenTTL',
+    ),
+    ...about(
+      methods.flatMap(({ name, type, config }) =>
+        type === 'jwt' && isSet(config, 'OIDCDiscoveryURL') && !isSet(config, 'BoundAudiences') ? name : [],
+      ),
+      'different',
+      'These auth methods keep working, but accept JWTs that were issued for any other service. You can update them only if you add BoundAudiences',
     ),
     ...about(
       rules.flatMap(({ name, selector }) => ('fault' in selector ? `${name}: ${selector.fault}` : [])),

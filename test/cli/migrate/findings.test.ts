@@ -146,10 +146,20 @@ test('records that would be refused here are named with the reason', async () =>
   add('key', { key: 'large', value: Buffer.alloc(600_000), flags: 0, ...stamp })
   add(authMethods, { name: 'aws', type: 'aws-iam', ...stamp })
   add(authMethods, { name: 'sso', type: 'oidc', maxTokenTtlMs: 0, ...stamp })
+  const OIDCDiscoveryURL = 'https://issuer.test'
+  const configs = {
+    open: { OIDCDiscoveryURL },
+    empty: { oidcdiscoveryurl: OIDCDiscoveryURL, BoundAudiences: [] },
+    bound: { OIDCDiscoveryURL, BoundAudiences: ['consul'] },
+    keys: { OIDCDiscoveryURL: '', JWKSURL: OIDCDiscoveryURL },
+  }
+  for (const [name, config] of Object.entries(configs))
+    add(authMethods, { name, type: 'jwt', config, ...stamp })
   expect(texts(survey.end().findings())).toEqual([
     expect.stringMatching(/^different: Agents reject .*: s on n: Invalid Service Meta/) as unknown,
     expect.stringMatching(/^lost: auth methods of types .*: aws \(aws-iam\)$/) as unknown,
     expect.stringMatching(/^different: New tokens .* 8 hours.*: sso$/) as unknown,
+    expect.stringMatching(/^different: .* add BoundAudiences: open\W+empty$/) as unknown,
     expect.stringMatching(/^different: These policies .*: misspelt: .*kye/) as unknown,
     expect.stringMatching(/^different: These values .*: large$/) as unknown,
   ])
@@ -181,7 +191,7 @@ test('binding rules that would select other logins are named before the move', a
   ]
   for (const [id, authMethod, selector] of rules) add(bindingRules, { id, authMethod, selector })
   const types = { nomad: 'jwt', k8s: 'kubernetes', aws: 'aws-iam' }
-  for (const [name, type] of Object.entries(types)) add(authMethods, { name, type })
+  for (const [name, type] of Object.entries(types)) add(authMethods, { name, type, config: {} })
   const found = texts(findingsOf(await factsOf('1.21.4', { survey: survey.end() })))
   expect(found.filter((text) => text.includes('binding rules'))).toEqual([
     expect.stringMatching(/^solve: .*: wrong of k8s: Selector "value" is not valid$/),
