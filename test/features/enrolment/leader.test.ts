@@ -1,6 +1,7 @@
 import { X509Certificate } from 'node:crypto'
 import { expect, test } from 'vitest'
 import { hostsPolicyId, operatorAccessorId, replicationAccessorId } from '../../../src/access/built-in.ts'
+import { findToken } from '../../../src/access/token-policies.ts'
 import { ServerDirectory } from '../../../src/agent/membership/server-directory.ts'
 import { anonymousAccessorId } from '../../../src/base/failure.ts'
 import { ClusterKey, fingerprintOfKey, newClusterKey } from '../../../src/features/enrolment/cluster-key.ts'
@@ -189,17 +190,14 @@ test('the secrets are replaced only when the old cluster key is gone', async () 
 
 test('what was granted to the tokens of agents outlasts a new cluster key, also while a host is off', async () => {
   const world = await World.found()
-  const [next, host] = [newClusterKey(), await world.enrol('web', await world.invite(), 'failed')]
+  const host = await world.enrol('web', await world.invite(), 'failed')
   const inUse = () =>
     [world.ledger.founded.serverToken, world.ledger.hostNamed('web')!.token].map((id) =>
       tokenIn(world.registry, id)!,
     )
   const granted = inUse().map((token) => ({ ...token, policies: ['granted'], roles: ['role'] }))
   world.registry.apply({ type: 'change-access', set: { tokens: granted }, remove: {} })
-  for (const keys of [[next, world.key], [next]]) {
-    world.keys.read(keys)()
-    for (let passes = 0; passes < 3; passes++) await world.pass()
-  }
+  await replaceKey(world, world.key)
   const expiring = agentTokens(world.registry).filter(({ expiresAtMs }) => expiresAtMs)
   deleteTokens(
     world,
@@ -210,6 +208,41 @@ test('what was granted to the tokens of agents outlasts a new cluster key, also 
     expect(token).toMatchObject({ policies: ['granted'], roles: ['role'], expiresAtMs: undefined })
     expect(token.secretId).not.toBe(granted[at]?.secretId)
   }
+})
+
+async function replaceKey(world: World, old: string): Promise<string> {
+  const next = newClusterKey()
+  for (const keys of [[next, old], [next]]) {
+    world.keys.read(keys)()
+    for (let passes = 0; passes < 3; passes++) await world.pass()
+  }
+  return next
+}
+
+test('each replaced secret keeps its own ten minutes if the key is replaced twice', async () => {
+  const world = await World.found()
+  const host = await world.enrol('web', await world.invite(), 'failed')
+  const expiryOf = (secret: string) => {
+    const { registry } = world
+    const lookUp = { hashOf: (text: string) => registry.hashOf(text), nowMs: registry.nowMs() }
+    const token = findToken(registry.state.access, secret, lookUp)
+    return token ? (token.expiresAtMs ?? Infinity) - registry.nowMs() : 0
+  }
+  const first = await grantOf(world, host)
+  const key = await replaceKey(world, world.key)
+  const second = await grantOf(world, host)
+  await world.pass(60_000)
+  await replaceKey(world, key)
+  const secrets = [first, second, await grantOf(world, host)].map(({ token }) => token)
+  expect(secrets.map(expiryOf)).toEqual([540_000, 600_000, Infinity])
+})
+
+test('a host that is replaced just after the key loses its former secret too', async () => {
+  const world = await World.found()
+  await world.enrol('web', await world.invite(), 'failed')
+  await replaceKey(world, world.key)
+  await world.enrol('web', await world.invite({ Node: 'web' }))
+  expect(world.hostTokens).toHaveLength(1)
 })
 
 test('a second theft keeps the gossip keys that agents may still send with', async () => {
@@ -282,6 +315,14 @@ test.each(['removed', 'enrolled since'])(
     expect(world.ledger.founded.step).toBe('adding')
   },
 )
+
+test('a stolen host that was replaced takes no namesake with its node ID out of gossip', async () => {
+  const world = await World.found()
+  const stolen = await world.enrol('web', await world.invite(), 'failed')
+  await world.ask({ ...stolen, key: 'new' }, await world.invite({ Node: 'web' }))
+  await world.call('removeHost', `${stolen.key.slice(0, 12)}?stolen`)
+  expect([...world.members.keys()]).toEqual(['web'])
+})
 
 test('a removal deletes a token that an operator has edited', async () => {
   const world = await World.found()

@@ -8,7 +8,7 @@ import type { Change, HostRow } from '../tables.ts'
 import { judge, type Holder, type Verdict } from './admission.ts'
 import { memberOf } from './listed-members.ts'
 import type { Parts } from './parts.ts'
-import { hostToken, tokenIn } from './tokens.ts'
+import { hostToken, tokenIn, tokensOfHost } from './tokens.ts'
 
 /** A host that has just enrolled is not a member yet. */
 const joinMs = 60_000
@@ -57,12 +57,13 @@ export function changeFor(parts: Parts, verdict: Verdict): Change | undefined {
   const gone = replaces ? [replaces] : []
   // An ephemeral host that has lost its name may get it back. One that an operator has replaced may not.
   const removed = invitation.node ? gone.map((each) => ({ ...each, removedAt: nowMs })) : []
+  const formerTokens = gone.flatMap((each) => tokensOfHost(parts.registry, each))
   return {
     hosts: [...removed, host],
     tokens: [token],
     invitations: consumes
       ? [{ ...invitation, used, closedAt: used === invitation.uses ? nowMs : undefined }]
       : [],
-    remove: { hosts: gone.map(({ key }) => key), tokens: gone.map((each) => each.token) },
+    remove: { hosts: gone.map(({ key }) => key), tokens: formerTokens.map(({ accessorId }) => accessorId) },
   }
 }
