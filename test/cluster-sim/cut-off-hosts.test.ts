@@ -1,5 +1,5 @@
 import { lastRelease } from './host/world.ts'
-import { allHostsCutOff, returns } from './procedures/cut-off-hosts.ts'
+import { allHostsCutOff, marks, returns } from './procedures/cut-off-hosts.ts'
 import { testProcedures } from './procedures/site.ts'
 
-testProcedures({ ...allHostsCutOff(3), ...returns }, [1], ['current', lastRelease])
+testProcedures({ ...allHostsCutOff(3), ...returns, ...marks }, [1], ['current', lastRelease])

@@ -4,7 +4,7 @@ import { expect } from 'vitest'
 import { decodeReply, encodeQuestion } from '../../support/dns-client.ts'
 import { until } from '../host/sample-cluster.ts'
 import { lastRelease, type Undo } from '../host/world.ts'
-import type { Agent, Procedure, Site } from './site.ts'
+import { ip, type Agent, type Procedure, type Site } from './site.ts'
 
 const root = '11111111-0000-4000-8000-000000000000'
 const secretOf = (number: number): string => `22222222-0000-4000-8000-${String(number).padStart(12, '0')}`
@@ -220,5 +220,75 @@ export const returns: Readonly<Record<string, Procedure>> = {
     await crash(fleet, host)
     fleet.blockServerPort()
     await fleet.lists('web', [host.start()], 30_000)
+  },
+}
+
+/** Everything that must follow the marks on an instance of `web`. */
+const views = {
+  'the catalog': 'health/service/web?passing',
+  'the mesh': 'health/connect/web?passing',
+  'a namespace': 'health/service/web?passing&ns=dev',
+  'a peer': 'health/service/web?passing&peer=home',
+}
+
+export const marks: Readonly<Record<string, Procedure>> = {
+  'the mesh, a namespace and a peer follow a cut-off host, also after peers.json': async (site) => {
+    const [server, ...lost] = await site.threeServers()
+    const peer = site.single('peer', 20).start({ datacenter: 'partner' })
+    const must = async (agent: Agent, method: string, path: string, body: object): Promise<string> => {
+      const reply = await agent.ask(method, path, JSON.stringify(body))
+      expect(reply.status, String(reply.body)).toBe(200)
+      return String(reply.body)
+    }
+    await peer.write('up')
+    const { PeeringToken } = JSON.parse(await must(peer, 'POST', 'peering/token', { PeerName: 'home' }))
+    await must(server, 'POST', 'peering/establish', { PeerName: 'partner', PeeringToken })
+    await must(server, 'PUT', 'peering/partner', { Exports: ['web'] })
+    await must(server, 'PUT', 'namespace', { Name: 'dev' })
+    const web = { name: 'web', port: 80, check: { ttl: '24h', status: 'passing' } }
+    const sidecar = { checks: [{ name: 'alias', alias_service: 'web' }] }
+    const services = [
+      { ...web, connect: { sidecar_service: sidecar } },
+      { ...web, namespace: 'dev' },
+    ]
+    const host = site.client('host', 10, [1, 2, 3]).start({ services })
+    const allList = async (count: number): Promise<void> => {
+      for (const [name, path] of Object.entries(views))
+        await until(site.world, `${name} lists ${count}`, async () => {
+          return (await (name === 'a peer' ? peer : server).json<unknown[]>(path)).length === count
+        })
+    }
+    const report = async (status: 'pass' | 'fail'): Promise<void> => {
+      for (const ns of ['default', 'dev'])
+        await must(host, 'PUT', `agent/check/${status}/service:web?ns=${ns}`, {})
+      await allList(status === 'pass' ? 1 : 0)
+    }
+    const recover = async (): Promise<void> => {
+      await server.stop()
+      const peers = [{ id: server.file('/data/node-id').trim(), address: `${ip(1)}:8300` }]
+      server.machine.disk.write('/data/raft/peers.json', JSON.stringify(peers))
+      await server.start().write('recovered')
+    }
+    await allList(1)
+    const unblock = site.world.network.blockPort(host.machine, 8300)
+    await report('fail')
+    for (const each of lost) await each.stop()
+    await recover()
+    await site.world.sleep(70_000)
+    await allList(0)
+    await report('pass')
+
+    await host.stop()
+    await allList(0)
+    await until(site.world, 'the node returns', async () => {
+      if (host.exit) host.start()
+      return (await server.json<{ CheckID: string }[]>('health/node/host')).some(({ CheckID }) =>
+        CheckID.startsWith('_unconfirmed'),
+      )
+    })
+    await site.world.sleep(70_000)
+    await allList(0)
+    unblock()
+    await allList(1)
   },
 }
