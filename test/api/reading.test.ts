@@ -8,6 +8,8 @@ async function settle(): Promise<void> {
   for (let turn = 0; turn < 10; turn++) await new Promise((resolve) => setImmediate(resolve))
 }
 
+const noSamenessGroups =
+  'sameness groups are a Consul Enterprise feature; remove the parameter, and fail over with a prepared query'
 const fromConsul =
   'this request names the namespace "x", but came through an agent that has no namespaces, such as Consul; send it to a Proconsul agent, or name none'
 
@@ -26,11 +28,8 @@ test.each([
     400,
     'Invalid query parameter: "partition" - Partitions are a Consul Enterprise feature; remove it, and separate environments with namespaces',
   ],
-  [
-    'GET /v1/health/service/a?sameness-group=x',
-    400,
-    'sameness groups are a Consul Enterprise feature; remove the parameter, and fail over with a prepared query',
-  ],
+  ['GET /v1/health/service/a?sameness-group=x', 400, noSamenessGroups],
+  ['GET /v1/health/service/a?sg=x', 400, noSamenessGroups],
   ['GET /v1/kv/a?ns=', 404, ''],
   ['GET /v1/status/leader?ns=x', 200, '"127.0.0.1:8300"'],
   ['GET /v1/query?ns=x', 400, fromConsul],

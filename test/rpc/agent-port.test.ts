@@ -4,14 +4,15 @@ import { connect, type Socket } from 'node:net'
 import { Server } from '@grpc/grpc-js'
 import { afterEach, expect, test } from 'vitest'
 import { AgentLink, LinkService } from '../../src/agent/link/index.ts'
+import { linkService } from '../../src/agent/link/service-definition.ts'
 import { apiRequest } from '../../src/ports/request.ts'
 import { openAgentPort } from '../../src/rpc/agent-port.ts'
 import { silentLogger } from '../../src/base/logger.ts'
-import { plainText } from '../../src/rpc/credentials.ts'
-import { streamOptions } from '../../src/rpc/outgoing-stream.ts'
+import { plainText, type OutgoingCredentials } from '../../src/rpc/credentials.ts'
+import { OutgoingStream, streamOptions } from '../../src/rpc/outgoing-stream.ts'
 import { windowBytes } from '../../src/rpc/receive-window.ts'
 import { eventually } from '../support/eventually.ts'
-import { credentialsOf } from './secured.ts'
+import { credentialsOf, TestRing } from './secured.ts'
 
 const endings: (() => unknown)[] = []
 afterEach(() => {
@@ -22,13 +23,17 @@ afterEach(() => {
 const lines: string[] = []
 const log = { ...silentLogger, warn: (sentence: string) => void lines.push(sentence) }
 
-async function open(host: string, limits: { most: number; handshakeMs: number }): Promise<void> {
+async function open(
+  host: string,
+  limits: { most: number; handshakeMs: number },
+  credentials = credentialsOf({}),
+): Promise<void> {
   const grpc = new Server(streamOptions)
   new LinkService(async () => ({ status: 200, headers: {}, body: Buffer.from('ok') }), 'dc1').addTo(grpc)
   const close = await openAgentPort(
     {
       grpc,
-      credentials: credentialsOf({}),
+      credentials,
       log,
       limits: { rpcConnectionsPerClient: limits.most, rpcHandshakeMs: limits.handshakeMs },
     },
@@ -100,6 +105,27 @@ test('clients can send megabytes ahead, on a stream and on its connection', asyn
     () => session.remoteSettings.initialWindowSize === windowBytes,
   )
   await eventually('that of the connection too', () => session.state.remoteWindowSize === windowBytes)
+})
+
+test('a call whose server has lost its trust during the handshake never opens', async () => {
+  const [host, lan] = ['127.0.89.6', new TestRing(1)]
+  await open(host, { most: 10, handshakeMs: 60_000 }, credentialsOf({ id: 'server', lan }))
+  const heard: string[] = []
+  const credentials: OutgoingCredentials = {
+    to: (target) => ({
+      ...credentialsOf({ lan }).to({ ...target, id: 'server' }),
+      follow({ end }) {
+        end('distrusted')
+        return () => void heard.push('forgotten')
+      },
+    }),
+  }
+  const place = { address: `${host}:8300`, datacenter: 'dc1', metadata: { datacenter: 'dc1' } }
+  const target = { ...place, credentials, method: linkService.Exchange, openTimeoutMs: 30_000 }
+  const reason = await new Promise(
+    (onEnd) => new OutgoingStream(target, { onOpen: () => heard.push('open'), onMessage() {}, onEnd }),
+  )
+  expect([reason, heard]).toEqual(['distrusted', ['forgotten']])
 })
 
 test('the error for a port in use names the settings that change it', async () => {

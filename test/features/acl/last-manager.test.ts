@@ -59,3 +59,17 @@ test.each([
   expect(new Set(await statusesOf((at) => `${method} /v1/acl/token/${ids[at]}`))).toEqual(new Set([200, 400]))
   expect(await statusesOf(() => 'PUT /v1/acl/token')).toContain(200)
 })
+
+test('a change that fails neither makes a manager nor unmakes one', async () => {
+  const { world, paths } = await worldWithRole()
+  const spare = (await world.ask('PUT /v1/acl/policy', { Name: 'spare' })).json as { ID: string }
+  await world.ask('PUT /v1/acl/token', { Policies: [{ Name: 'spare' }] })
+  const write = (Rules: string, query = '') =>
+    world.ask(`PUT /v1/acl/policy/${spare.ID}${query}`, { Name: 'spare', Rules })
+  const demote = () => world.ask(`PUT ${paths['token']}`, {})
+  const replies = await Promise.all([write('acl = "write"', '?cas=1'), demote()])
+  expect(replies.map(({ status }) => status)).toEqual([409, 400])
+  expect((await write('acl = "write"')).status).toBe(200)
+  expect((await write('', '?cas=1')).status).toBe(409)
+  expect((await demote()).status).toBe(200)
+})

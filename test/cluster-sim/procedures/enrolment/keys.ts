@@ -112,9 +112,10 @@ export const keyChanges: Readonly<Record<string, Procedure>> = {
   async 'a primary that is added later replaces the policy of hosts, but an edited one only with consent'(
     site,
   ) {
-    const edit = (cluster: Secured, key: string): Promise<unknown> =>
+    const edit = (cluster: Secured, key: string, Description = ''): Promise<unknown> =>
       cluster.call(`PUT acl/policy/${hostsPolicyId}`, {
         Name: 'hosts',
+        Description,
         Rules: `key "${key}" { policy = "read" }`,
       })
     const has = (cluster: Secured, key: string): Promise<void> =>
@@ -124,12 +125,16 @@ export const keyChanges: Readonly<Record<string, Procedure>> = {
     const primary = await Secured.found(site, { at: [1] })
     const found = (at: number, datacenter: string): Promise<Secured> =>
       Secured.found(site, { at: [at], key: primary.keys[0] as string, settings: { datacenter } })
-    const [edited, plain] = [await found(11, 'dc2'), await found(21, 'dc3')]
+    const [edited, plain, alike] = [await found(11, 'dc2'), await found(21, 'dc3'), await found(31, 'dc4')]
     await edit(primary, 'dc1')
     await edit(edited, 'dc2')
-    for (const { first } of [edited, plain])
+    await edit(alike, 'dc1', 'Its own words')
+    for (const { first } of [edited, plain, alike])
       (await first.stop()).start({ primary_datacenter: 'dc1', retry_join_wan: [ip(1)] })
     await has(plain, 'dc1')
+    await until(site.world, 'the same rules need no consent', async () => {
+      return !(await alike.call<{ Description: string }>(`GET acl/policy/${hostsPolicyId}`)).Description
+    })
     await edited.first.raises('replication-needs-consent')
     await has(edited, 'dc2')
     await edited.call('PUT config-accept-primary')

@@ -76,6 +76,14 @@ export const restores: Readonly<Record<string, Procedure>> = {
     expect(await cluster.call(`GET acl/policy/${hostsPolicyId}`)).toMatchObject({ Name: 'enrolled-hosts' })
   },
 
+  async "the agents' policy in a backup replaces the present one, even if that was renamed"(site) {
+    const cluster = await Secured.found(site, { at: [1] })
+    const [path, backup] = [`acl/policy/${hostsPolicyId}`, await backUp(cluster)]
+    await cluster.call(`PUT ${path}`, { Name: 'renamed' })
+    await cluster.call('PUT snapshot', backup)
+    expect(await cluster.call(`GET ${path}`)).toMatchObject({ Name: 'hosts' })
+  },
+
   async 'hosts return to restored servers, and one that the backup lacks serves its cache'(site) {
     const cluster = await Secured.found(site)
     const lasting = await cluster.invite({ Uses: 2 })
