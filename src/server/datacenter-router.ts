@@ -28,7 +28,7 @@ interface RouterParts {
   readonly datacenters: DatacenterDirectory
   readonly link: AgentLink
   readonly reachability: Reachability
-  readonly detours: Pick<Detours, 'via' | 'find' | 'forget'>
+  readonly detours: Pick<Detours, 'via' | 'ask' | 'find' | 'forget'>
   readonly clock: Clock
   readonly defaultWaitMs: number
   /** The other datacenter that a request is for; undefined for our own. */
@@ -47,6 +47,8 @@ interface Routing {
   firstSentAtMs?: number
   /** A server may have received it, and has not replied. */
   isUnanswered?: true
+  /** Called when the server that has it may be lost. */
+  onDoubt?: () => void
 }
 
 const openingMsMax = 5_000
@@ -103,6 +105,7 @@ export class DatacenterRouter {
     if (detoured) return detoured
     // Searching meanwhile keeps the error from taking twice as long if the whole datacenter is down.
     const search = this.isUnreachable(datacenter) ? detours.find(datacenter) : undefined
+    routing.onDoubt = () => void detours.ask(datacenter)
     const reply = await this.#sendDirectly(clusters, routing)
     if (reply) return reply
     const finding = search ?? detours.find(datacenter)
@@ -214,13 +217,15 @@ export class DatacenterRouter {
       // A blocking query can outlast several incidents, so the servers that it left long ago count again.
       const candidates = (): ServerMember[] =>
         canBlock && clock.nowMs() - askedAtMs >= longHoldMs ? others : left
-      const suspicion: Suspicion = (leave) =>
-        reachability.watch(server, candidates, datacenter, (other) => {
+      const suspicion: Suspicion = (leave) => {
+        const onBetter = (other: ServerMember): void => {
           reachability.lost.add(server.address)
           if (!candidates().includes(other)) return
           better = other
           leave()
-        })
+        }
+        return reachability.watch(server, candidates, datacenter, onBetter, () => routing.onDoubt?.())
+      }
       try {
         const cluster = server.expect === 1 && servers.length > 1 ? server.cluster : undefined
         const reply = await attempts.send(

@@ -40,7 +40,7 @@ interface Detour {
 export class Detours {
   readonly #parts: Parts
   readonly #detours = new Map<string, Detour>()
-  readonly #searches = new Map<string, Promise<void>>()
+  readonly #searches = new Map<string, Promise<ServerMember | undefined>>()
 
   constructor(parts: Parts) {
     this.#parts = parts
@@ -55,9 +55,16 @@ export class Detours {
   /** Asks all neighbours, and remembers the first that reaches the datacenter. Never rejects. */
   async find(datacenter: string): Promise<ServerMember | undefined> {
     if (this.via(datacenter) || this.#neighbours().length === 0) return this.via(datacenter)
-    if (!this.#searches.has(datacenter)) this.#searches.set(datacenter, this.#search(datacenter))
-    await this.#searches.get(datacenter)
+    const neighbour = await this.ask(datacenter)
+    if (neighbour && !this.via(datacenter)) this.#remember(datacenter, neighbour, false)
     return this.via(datacenter)
+  }
+
+  /** Like `find`, but changes no path. A later `find` shares a search that is still running. */
+  ask(datacenter: string): Promise<ServerMember | undefined> {
+    const search = this.#searches.get(datacenter) ?? this.#search(datacenter)
+    this.#searches.set(datacenter, search)
+    return search
   }
 
   /** This neighbour has failed, so the next request looks for a path again. */
@@ -89,15 +96,15 @@ export class Detours {
     return servers().filter(({ node, formatLevel }) => node !== nodeName && formatLevel >= level11)
   }
 
-  async #search(datacenter: string): Promise<void> {
+  async #search(datacenter: string): Promise<ServerMember | undefined> {
     const answers = this.#neighbours().map(async (neighbour) => {
       if (await this.#hasPath(neighbour, datacenter)) return neighbour
       throw failure('dc.unreachable')
     })
     const neighbour = await Promise.any(answers).catch(() => undefined)
-    if (!neighbour) return void this.#parts.clock.after(retentionMs, () => this.#searches.delete(datacenter))
-    this.#searches.delete(datacenter)
-    this.#remember(datacenter, neighbour, false)
+    if (neighbour) this.#searches.delete(datacenter)
+    else this.#parts.clock.after(retentionMs, () => this.#searches.delete(datacenter))
+    return neighbour
   }
 
   #remember(datacenter: string, neighbour: ServerMember, isLasting: boolean): void {

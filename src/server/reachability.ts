@@ -71,20 +71,22 @@ export class Reachability {
   /**
    * Call when `server` receives a request. If it stops responding, its connection is closed. The returned function
    * ends this. `others` are probed too, so that a replacement is known by then. `onBetter` gets one that has a leader while
-   * `server` has none.
+   * `server` has none. `onDoubt` is called when a probe is late, well before the server is given up.
    */
   watch(
     server: ServerMember,
     others: () => readonly ServerMember[],
     datacenter: string,
     onBetter: (other: ServerMember) => void,
+    onDoubt: () => void,
   ): () => void {
     const { clock, link } = this.#parts
     let isOver = false
     const check = async (): Promise<void> => {
       for (const other of others()) this.look(other, datacenter)
       try {
-        const hasLeader = await this.#probe(server, datacenter)
+        const stopDoubting = clock.after(probeDelayMs, onDoubt)
+        const hasLeader = await this.#probe(server, datacenter).finally(stopDoubting)
         for (const other of hasLeader ? [] : others())
           this.#probe(other, datacenter).then(
             (isBetter) => isBetter && !isOver && onBetter(other),

@@ -11,7 +11,12 @@ import { ManualClock } from '../support/manual-clock.ts'
 import { classify } from '../support/routes.ts'
 
 const text = (body: string): ApiReply => ({ status: 200, headers: {}, body: Buffer.from(body) })
-const noDetours = { via: () => undefined, find: async () => undefined, forget: () => {} }
+const noDetours = {
+  via: () => undefined,
+  ask: async () => undefined,
+  find: async () => undefined,
+  forget: () => {},
+}
 
 /** How the servers of dc2 break; those that are not here answer with their name. */
 let lost: Map<string, { readonly unsent: boolean }>

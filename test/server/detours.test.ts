@@ -16,9 +16,10 @@ import { classify } from '../support/routes.ts'
  * `rejects`: a firewall refuses the new connection of the probes, and silences the open one.
  * `breaks`: the request arrives, but the connection breaks before the reply.
  * `holds`: the server has no leader for 5 s, and then executes the request.
+ * `lags`: every answer takes 2 s.
  * `stops`: the server has answered a probe, but refuses the request.
  */
-type Fault = 'refuses' | 'drops' | 'rejects' | 'breaks' | 'holds' | 'stops'
+type Fault = 'refuses' | 'drops' | 'rejects' | 'breaks' | 'holds' | 'lags' | 'stops'
 type Name = 'a' | 'b' | 'c'
 
 const unreachable = 'Remote DC has no server currently reachable'
@@ -52,6 +53,7 @@ function linkOf(from: string, ifRejected: Fault): AgentLink {
     if (fault === 'holds' && isProbe) return text('""')
     if (address === 'west' && !isProbe) arrived.push(sent)
     if (fault === 'holds') await new Promise<void>((resolve) => clock.after(5_000, resolve))
+    if (fault === 'lags') await new Promise<void>((resolve) => clock.after(2_000, resolve))
     const commit = { cluster: 'w', position: 1 }
     const reply =
       address === 'west' ? { ...text('west'), commit } : await east[address as Name].handle(classify(sent))
@@ -126,6 +128,12 @@ test.each([
   expect(east.a.router.isUnreachable('west')).toBe(false)
 })
 
+test('a server keeps its own path if that is only slow', async () => {
+  faults['a>west'] = 'lags'
+  expect([await send(), await send()]).toEqual(['west', 'west'])
+  expect(paths).toEqual(['a>west', 'a>west'])
+})
+
 test('a condition names both servers while the detour lasts', async () => {
   faults['a>west'] = 'drops'
   await send()
@@ -156,6 +164,8 @@ test('the west gets what the server itself would have sent, and the rest of the 
 test('if the whole datacenter is down, requests do not circle, and later ones fail no slower', async () => {
   faults = { 'a>west': 'drops', 'b>west': 'drops', 'c>west': 'drops' }
   expect(await send()).toBe(unreachable)
+  // A DNS resolver waits 5 s, and a prepared query must still ask the next datacenter.
+  expect(clock.nowMs()).toBeLessThanOrEqual(4_100)
   await pass(1_000)
   const beganAtMs = clock.nowMs()
   expect(await send()).toBe(unreachable)
