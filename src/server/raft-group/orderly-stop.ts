@@ -76,14 +76,16 @@ async function voteWhileUseful(parts: StopParts, leaves: boolean): Promise<void>
   let lastLogged: Awaited | undefined
   const answered = new Set<string>()
   while (clock.nowMs() < Math.min(untilMs, ledAtMs + leaderlessMsMax)) {
-    const running = await runningOthers(parts)
+    const { running, silent } = await probeOthers(parts)
     // Servers that fall silent during the wait may only be cut off for a moment, and still need this vote.
     if (awaited(parts, leaves, running)) answered.clear()
     for (const { id } of running) answered.add(id)
     const others = servers.alive().filter(({ id }) => answered.has(id))
     const next = awaited(parts, leaves, others)
-    if (!next) return
-    if (next !== lastLogged)
+    // If this server is the one that is cut off, it cannot tell yet whether the others need its vote.
+    const mayBeCutOff = silent.length > 0 && !reachesLeader(raft, running)
+    if (!next && !mayBeCutOff) return
+    if (next && next !== lastLogged)
       log.info(`voting for up to ${handoverMsMax / 1_000} s, until the leader ${purposes[next]}`)
     lastLogged = next
     // A leader never removes itself.
@@ -93,22 +95,35 @@ async function voteWhileUseful(parts: StopParts, leaves: boolean): Promise<void>
   }
 }
 
+function reachesLeader(raft: RaftServer, running: readonly ServerMember[]): boolean {
+  const { id: self, leader } = raft.status()
+  return running.some(({ id }) => id === leader || leader === self)
+}
+
 function awaited(parts: StopParts, leaves: boolean, others: readonly ServerMember[]): Awaited | undefined {
   const { id: self, configuration } = parts.raft.status()
   const { cleanupDeadServers } = parts.autopilot.settings
   return awaitedBeforeStop({ self, leaves, configuration, others, cleanupDeadServers })
 }
 
+/** A host refuses the connection to a server that has stopped. Silence proves nothing. */
+type Probed = 'running' | 'silent' | 'stopped'
+
 /** Gossip takes seconds to notice that a server has stopped, and a rollout may be faster. */
-async function runningOthers({ raft, servers, link, clock }: StopParts): Promise<readonly ServerMember[]> {
-  const answers = async ({ id, address }: ServerMember): Promise<boolean> => {
-    if (id === raft.status().id) return false
+async function probeOthers(parts: StopParts): Promise<Record<'running' | 'silent', ServerMember[]>> {
+  const { raft, servers, link, clock } = parts
+  const probe = async ({ address }: ServerMember): Promise<Probed> => {
     const request = apiCall('GET /v1/status/peers', { query: { stale: true } })
-    const reply = await withTimeout(clock, probeMsMax, link.request(address, request)).catch(() => undefined)
+    const result = await withTimeout(clock, probeMsMax, link.request(address, request)).then(
+      (reply): Probed => (reply ? 'running' : 'silent'),
+      (): Probed => 'stopped',
+    )
     request.cancellation.cancel()
-    return reply !== undefined
+    return result
   }
-  const alive = servers.alive()
-  const answered = await Promise.all(alive.map(answers))
-  return alive.flatMap(({ id }, at) => (answered[at] && servers.byId(id)) || [])
+  const others = servers.alive().filter(({ id }) => id !== raft.status().id)
+  const results = await Promise.all(others.map(probe))
+  const those = (wanted: Probed): ServerMember[] =>
+    others.flatMap(({ id }, at) => (results[at] === wanted && servers.byId(id)) || [])
+  return { running: those('running'), silent: those('silent') }
 }

@@ -10,21 +10,23 @@ interface Scenario {
   /** Running servers without a vote. */
   readonly learners?: string
   readonly hasRoomForTag?: boolean
+  /** Instead of a reply from the other servers. Then there is no leader either. */
+  readonly outage?: () => Promise<never>
 }
 
 /** A server with `leave_on_terminate` gets a signal, and no leader changes the group. */
-async function stop({ self, voters, learners = '', hasRoomForTag = true }: Scenario) {
+async function stop({ self, voters, learners = '', hasRoomForTag = true, outage }: Scenario) {
   const clock = new ManualClock()
   const configuration = { servers: voters.split('').map((id) => ({ id, address: id, voter: true })) }
   const members = (voters + learners).split('').map((id) => ({ id, address: id, status: 'alive' }))
   const parts = {
     raft: {
-      status: () => ({ id: self, leader: 'a', configuration }),
+      status: () => ({ id: self, leader: outage ? undefined : 'a', configuration }),
       onStatus: () => () => {},
     },
     servers: { alive: () => members, byId: (id: string) => members.find((each) => each.id === id) },
     autopilot: { settings: { cleanupDeadServers: true } },
-    link: { request: async () => ({ status: 200 }) },
+    link: { request: outage ?? (async () => ({ status: 200 })) },
     clock,
     log: silentLogger,
   } as unknown as StopParts
@@ -43,9 +45,13 @@ async function stop({ self, voters, learners = '', hasRoomForTag = true }: Scena
   return [await stopped, Math.floor(clock.nowMs() / 1_000)]
 }
 
+const replaced = { self: 'c', voters: 'abc', learners: 'd' }
+
 test.each<[string, Scenario, boolean, number]>([
   ['a leader that never consents', { self: 'f', voters: 'abcdef' }, false, 15],
-  ['a successor that gets no vote', { self: 'c', voters: 'abc', learners: 'd' }, false, 15],
+  ['a successor that gets no vote', replaced, false, 15],
+  ['been cut off from its successor', { ...replaced, outage: () => new Promise(() => {}) }, false, 5],
+  ['outlived all others', { ...replaced, outage: () => Promise.reject(new Error('refused')) }, false, 0],
   ['no room for its tag', { self: 'f', voters: 'abcdef', hasRoomForTag: false }, false, 15],
 ])('whether and when a server leaves that has %s', async (_, scenario, mayLeave, seconds) => {
   expect(await stop(scenario)).toEqual([mayLeave, seconds])

@@ -1,6 +1,6 @@
-/** Faults of docs/known-issues.md. Each test fails when its fault is gone. No search excuses them. */
+/** A partition that begins at one exact moment of a server's stop. */
 import { expect, test } from 'vitest'
-import { exampleOf } from './examples.ts'
+import { exampleOf, expectToPass } from './examples.ts'
 import { useSimulator } from './fixture.ts'
 import type { Step } from './plan.ts'
 import { storyOf } from './search/story.ts'
@@ -9,7 +9,7 @@ const simulator = useSimulator()
 const bundles = await simulator.build()
 const worker = simulator.newWorker()
 
-test('with seed 14, a voter that is cut off at its SIGTERM still loses the quorum', async () => {
+test('a voter that is cut off at its SIGTERM keeps voting for its successor', async () => {
   const plan = { ...exampleOf('stopping-voter-cut-off', 0), seed: 14 }
   const [replacement, cut] = plan.steps as [Step, Step]
   // Any change of the agent shifts the time of the signal, and who leads then. A fixed cut would soon miss it, and pass.
@@ -18,9 +18,5 @@ test('with seed 14, a voter that is cut off at its SIGTERM still loses the quoru
   const steps = [replacement, { ...cut, server: 'first-server' as const, atMs: Math.floor(signalMs) - 10 }]
   const outcome = await worker.attempt({ plan: { ...plan, steps }, bundles })
   expect(storyOf(outcome)).toMatch(/(s\d) is cut off[^\n]*\n[^\n]*\1 gets SIGTERM/)
-  const ifFixed = 'if this is fixed, expect the run to pass, and remove the known issue'
-  expect(outcome.violation, ifFixed).toMatchObject({
-    promise: 'converges',
-    text: expect.stringContaining('No cluster leader'),
-  })
+  expectToPass(outcome)
 })
