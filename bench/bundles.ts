@@ -82,7 +82,7 @@ export function bundleWith(
   substitutions: readonly Substitution[] = [],
 ): string {
   const folder = workFolder()
-  for (const part of ['bin', 'package.json', 'proto', 'scripts', 'sdk/src', 'src', 'ui'])
+  for (const part of ['bin', 'LICENSE', 'package.json', 'proto', 'scripts', 'sdk/src', 'src', 'ui'])
     cpSync(join(root, part), join(folder, part), { recursive: true })
   const edit = (name: string, change: (source: string) => string): void => {
     const file = join(folder, 'src', name)
