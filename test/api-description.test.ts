@@ -24,6 +24,11 @@ test('generated calls get no parameter for the namespace, which would shift thei
   expect(JSON.stringify(openApi)).not.toMatch(/parameters\/ns"|"name":"ns"/)
 })
 
+test('no model has the name that a generated Go client gives to the constructor of another', () => {
+  const names = Object.keys(openApi.components.schemas)
+  expect(names.filter((name) => names.includes(`New${name}`))).toEqual([])
+})
+
 test('it has every public route, and every route that the web UI calls', () => {
   const called = matchesIn('ui/**/*.{ts,tsx}', /\/v1\/internal\/[a-z/-]+/g).map((path) =>
     routes.find({ method: 'GET', path }),
@@ -37,9 +42,9 @@ test('it has every public route, and every route that the web UI calls', () => {
   ).toEqual([])
 })
 
-/** Only agents send these. `partition` and `peer` are always refused, and `seperator` is an old misspelling. */
+/** Only agents send these. `partition`, `peer` and sameness groups are always refused, and `seperator` is an old misspelling. */
 const privateParameters =
-  'caller clients complete datacenter default-policy mesh-gateway partition peer results seperator topic upstream'
+  'caller clients complete datacenter default-policy mesh-gateway partition peer results sameness-group seperator sg topic upstream'
 
 test('it knows every query parameter that a handler reads', () => {
   const read = matchesIn('src/{api,features}/**/*.ts', /(?<=\bquery\.(?:first|has|all)\(')[^']+/g)

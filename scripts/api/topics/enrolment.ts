@@ -86,7 +86,7 @@ export const enrolment: Topic = {
       body: definition,
       isBodyOptional: true,
       replies: noKey,
-      returns: model('NewInvitation', 'An invitation with its secret.', {
+      returns: model('CreatedInvitation', 'An invitation with its secret.', {
         ...membersOf(invitation),
         Secret: "The text for a host's `invite_file`. No other response has it.",
       }),

@@ -3,7 +3,7 @@ import type {
   EnrolledHost,
   Invitation,
   InvitationDefinition,
-  NewInvitation,
+  CreatedInvitation,
   RemovedHost,
 } from '../records/access.ts'
 import { Endpoints } from './endpoints.ts'
@@ -13,7 +13,10 @@ import type { Read } from './read.ts'
 /** The invitations and hosts of a cluster that has a cluster key. Only in Proconsul. */
 export class Enrolment extends Endpoints {
   /** By default, it admits one host within an hour. */
-  createInvitation(definition: InvitationDefinition = {}, options?: RequestOptions): Promise<NewInvitation> {
+  createInvitation(
+    definition: InvitationDefinition = {},
+    options?: RequestOptions,
+  ): Promise<CreatedInvitation> {
     return this.write('PUT /v1/invitation', { body: definition, options })
   }
 

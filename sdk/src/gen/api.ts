@@ -693,7 +693,7 @@
   /** Delete a binding rule */ 'DELETE /v1/acl/binding-rule/{id}': { path: {
     /** The rule's ID. */ readonly id: string
   }; query: Pick<SharedParameters, 'dc'>; body: undefined; response: boolean }
-  /** Create an invitation */ 'PUT /v1/invitation': { path: Record<string, never>; query: Pick<SharedParameters, 'dc'>; body: InvitationInput; response: NewInvitation }
+  /** Create an invitation */ 'PUT /v1/invitation': { path: Record<string, never>; query: Pick<SharedParameters, 'dc'>; body: InvitationInput; response: CreatedInvitation }
   /** List invitations */ 'GET /v1/invitations': { path: Record<string, never>; query: Pick<SharedParameters, 'dc'>; body: undefined; response: Invitation[] }
   /** Revoke an invitation */ 'DELETE /v1/invitation/{id}': { path: {
     /** The invitation's ID. */ readonly id: string
@@ -2429,7 +2429,7 @@ export type SharedParameters = {
   }>
 }
 
-/** An invitation with its secret. */ export type NewInvitation = {
+/** An invitation with its secret. */ export type CreatedInvitation = {
   /** Identifies it in lists and logs. It is not secret. */ readonly ID: string
   /** Only a valid invitation admits new hosts. */ readonly Status: 'valid' | 'expired' | 'used-up' | 'revoked'
   /** How many hosts it admits, or 0 for any number. */ readonly Uses: number

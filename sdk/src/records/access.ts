@@ -8,7 +8,7 @@ export type {
   Invitation,
   InvitationInput as InvitationDefinition,
   Link,
-  NewInvitation,
+  CreatedInvitation,
   PolicyInput as PolicyDefinition,
   RemovedHost,
 } from '../gen/api.ts'

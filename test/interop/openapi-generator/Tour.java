@@ -28,7 +28,7 @@ public class Tour {
 
     static int healthy(ApiClient client) throws Exception {
         return new HealthApi(client)
-            .listInstances("java", true, null, null, null, null, null, null, null, null, null, null, null, null, null, null, null)
+            .listInstances("java", true, null, null, null, null, null, null, null, null, null, null, null, null, null, null, null, null)
             .size();
     }
 }

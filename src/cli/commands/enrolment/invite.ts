@@ -1,4 +1,4 @@
-import type { Invitation, InvitationInput, NewInvitation } from '../../../../sdk/src/gen/api.ts'
+import type { Invitation, InvitationInput, CreatedInvitation } from '../../../../sdk/src/gen/api.ts'
 import { parseDurationMs } from '../../../base/duration.ts'
 import { printable } from '../../../formats/printable.ts'
 import { clusterFlags, type AgentApi } from '../../agent-api.ts'
@@ -70,7 +70,7 @@ function lifetimeOf(text: string | undefined): InvitationInput {
   throw new CliError(`-expires=${text}: expected a duration such as 30m or 2160h, or never`)
 }
 
-async function saveOrRevoke(api: AgentApi, { ID, Secret }: NewInvitation, file: string): Promise<void> {
+async function saveOrRevoke(api: AgentApi, { ID, Secret }: CreatedInvitation, file: string): Promise<void> {
   try {
     writeSecretFile(file, `${Secret}\n`)
   } catch (error) {
