@@ -44,8 +44,8 @@ export const mutations: Readonly<Record<string, Mutation>> = {
   },
   'stopping-voter-trusts-silence': {
     file: 'src/server/raft-group/orderly-stop.ts',
-    find: `if (awaited(parts, leaves, running)) answered.clear()`,
-    replace: `answered.clear()`,
+    find: `if (!next && !mayBeCutOff) return`,
+    replace: `if (!next) return`,
     effect: 'A short partition during a rolling replacement of the servers loses the quorum.',
   },
   'server-yields-without-proof': {

@@ -11,7 +11,7 @@ interface Scenario {
   readonly learners?: string
   readonly hasRoomForTag?: boolean
   /** Instead of a reply from the other servers. Then there is no leader either. */
-  readonly outage?: () => Promise<never>
+  readonly outage?: (nowMs: number) => Promise<object>
 }
 
 /** A server with `leave_on_terminate` gets a signal, and no leader changes the group. */
@@ -26,7 +26,7 @@ async function stop({ self, voters, learners = '', hasRoomForTag = true, outage 
     },
     servers: { alive: () => members, byId: (id: string) => members.find((each) => each.id === id) },
     autopilot: { settings: { cleanupDeadServers: true } },
-    link: { request: outage ?? (async () => ({ status: 200 })) },
+    link: { request: () => outage?.(clock.nowMs()) ?? Promise.resolve({ status: 200 }) },
     clock,
     log: silentLogger,
   } as unknown as StopParts
@@ -45,13 +45,16 @@ async function stop({ self, voters, learners = '', hasRoomForTag = true, outage 
   return [await stopped, Math.floor(clock.nowMs() / 1_000)]
 }
 
+const refusedFrom = (startMs: number) => (nowMs: number) =>
+  nowMs < startMs ? Promise.resolve({ status: 200 }) : Promise.reject(new Error('unreachable'))
 const replaced = { self: 'c', voters: 'abc', learners: 'd' }
 
 test.each<[string, Scenario, boolean, number]>([
   ['a leader that never consents', { self: 'f', voters: 'abcdef' }, false, 15],
   ['a successor that gets no vote', replaced, false, 15],
   ['been cut off from its successor', { ...replaced, outage: () => new Promise(() => {}) }, false, 5],
-  ['outlived all others', { ...replaced, outage: () => Promise.reject(new Error('refused')) }, false, 0],
+  ['outlived all others', { ...replaced, outage: refusedFrom(0) }, false, 0],
+  ['lost its route while it waits', { ...replaced, outage: refusedFrom(1_000) }, false, 5],
   ['no room for its tag', { self: 'f', voters: 'abcdef', hasRoomForTag: false }, false, 15],
 ])('whether and when a server leaves that has %s', async (_, scenario, mayLeave, seconds) => {
   expect(await stop(scenario)).toEqual([mayLeave, seconds])
