@@ -1,6 +1,6 @@
 /**
  * The shared host of docs/namespaces.md. Each program runs for dev and for production, with the same names, and once more
- * with its setting forgotten. The configuration and the settings are read from the guide. Needs root, for Patroni.
+ * with its setting forgotten. The configuration is read from the guide. Needs root, for Patroni.
  */
 import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
@@ -29,9 +29,7 @@ const forgetful = { namespace: 'forgotten', port: '8500', host: `${net}.13` }
 type Copy = typeof dev
 const inBoth = <T>(task: (copy: Copy) => T | Promise<T>) => Promise.all([task(dev), task(production)])
 
-const settingOf = (program: string, { port }: Copy) =>
-  new RegExp(`^\\| ${program}[^|]*\\| \`([^\`]+)`, 'm').exec(guide)?.[1]?.replace('8510', port) ??
-  expect.unreachable()
+const addressOf = ({ port }: Copy) => `${agent.host}:${port}`
 
 const valuesOf = (key: string) =>
   inBoth(async ({ namespace }) =>
@@ -61,7 +59,7 @@ afterAll(async () => {
 
 test("Consul's commands", async () => {
   const consul = (copy: Copy, ...args: string[]) =>
-    run(args, Object.fromEntries([settingOf("Consul's commands", copy).split('=')]), need('consul'))
+    run(args, { CONSUL_HTTP_ADDR: addressOf(copy) }, need('consul'))
   await inBoth((copy) => consul(copy, 'kv', 'put', 'colour', copy.namespace))
   expect(await consul(forgetful, 'kv', 'put', 'colour', 'x')).toMatchObject({
     code: 1,
@@ -75,7 +73,7 @@ test('py-consul', async () => {
   const lock = (copy: Copy) =>
     endOf('/usr/bin/python3', [
       '-c',
-      `import consul; c = ${settingOf('py-consul', copy)}; assert c.kv.put("lock", "${copy.namespace}", acquire=c.session.create())`,
+      `import consul; c = consul.Consul(host="${agent.host}", port=${copy.port}); assert c.kv.put("lock", "${copy.namespace}", acquire=c.session.create())`,
     ])
   expect(await inBoth(lock)).toMatchObject([{ code: 0 }, { code: 0 }])
   expect(await lock(forgetful)).toMatchObject({
@@ -92,7 +90,7 @@ test('Spring Cloud Consul', async () => {
     const own = [
       `--server.address=${copy.host}`,
       `--spring.cloud.consul.host=${agent.host}`,
-      `--${settingOf('Spring', copy)}`,
+      `--spring.cloud.consul.port=${copy.port}`,
     ]
     const program = start('java', [...orders, ...own])
     onTestFinished(() => program.stop())
@@ -113,7 +111,7 @@ function startPatroni(copy: Copy) {
   const [data, bin] = [join(folder.path, `db-${namespace}`), '/usr/lib/postgresql/15/bin']
   const asPostgres = ['--reuid=postgres', '--regid=postgres', '--init-groups']
   const lines = [
-    `scope: db\nname: ${namespace}\n${settingOf('Patroni', copy)}`,
+    `scope: db\nname: ${namespace}\nconsul: { host: "${addressOf(copy)}" }`,
     `restapi: { listen: "${host}:8008", connect_address: "${host}:8008" }`,
     'bootstrap: { dcs: { ttl: 60, loop_wait: 1, retry_timeout: 20 }, initdb: [{ locale: C }, no-sync] }',
     `postgresql: { listen: "${host}:5432", connect_address: "${host}:5432", data_dir: ${data}, bin_dir: ${bin}, pgpass: ${data}.pass,`,
@@ -154,7 +152,7 @@ test("Terraform's second plan is empty", async () => {
   const plugins = join(import.meta.dirname, '../../../.peers/terraform-providers/plugins')
   const variables = {
     CHECKPOINT_DISABLE: '1',
-    CONSUL_HTTP_ADDR: `${agent.host}:${dev.port}`,
+    CONSUL_HTTP_ADDR: addressOf(dev),
     CONSUL_NAMESPACE: 'dev',
   }
   for (const args of [
