@@ -67,6 +67,27 @@ test('a write waits neither for a caller who still waits, nor for another namesp
   expect(sent).toHaveLength(3)
 })
 
+test.each([
+  ['is noticed just after the next write', 'PUT /v1/kv/a', true, [1, 1]],
+  ['never comes', 'PUT /v1/kv/a', false, [1, 2]],
+  ['concerns another key', 'PUT /v1/kv/b', true, [2, 2]],
+])('the hang-up of a slow write %s', async (_, first, hangsUp, expected) => {
+  const { clock, sent, write } = agent()
+  const slow = write(first)
+  clock.advance(100)
+  // It is abandoned too, and must not wait for itself.
+  write('PUT /v1/kv/a').closeSendingSide()
+  if (hangsUp) slow.disconnect()
+  await settle()
+  const atOnce = sent.length
+  clock.advance(5)
+  await settle()
+  expect([atOnce, sent.length]).toEqual(expected)
+  sent[0]?.finish()
+  await settle()
+  expect(sent).toHaveLength(2)
+})
+
 test('callers who only close their sending side are served, in order', async () => {
   const { sent, write } = agent()
   const replies = [1, 2, 3].map((number) => {
