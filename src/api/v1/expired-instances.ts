@@ -30,7 +30,10 @@ export function restoreByHeartbeat(
  */
 function isStillAt(address: string, sender: string): boolean {
   const ip = normalIp(address)
-  if (ip === undefined || ip === sender || ip.startsWith('127.')) return true
+  if (ip === undefined || ip === sender) return true
+  // A sender has another loopback address than the usual one only if it is bound to it, and so lives there now.
+  const isSenderBound = sender.startsWith('127.') && sender !== '127.0.0.1'
+  if (ip.startsWith('127.') && !isSenderBound) return true
   return Object.values(networkInterfaces()).some((all) => all?.some((own) => normalIp(own.address) === ip))
 }
 

@@ -238,3 +238,17 @@ test.each([
   await Promise.all([beat(world, from('10.9.0.2')), world.pass(3_000)])
   expect(world.local.services().size).toBe(addresses.length)
 })
+
+test.each([
+  ['127.0.0.1', 200],
+  ['127.0.0.2', 200],
+  ['127.0.0.3', 404],
+])('for an instance at 127.0.0.2, a heartbeat from %s gets %i', async (sender, status) => {
+  const world = await clusterWorld()
+  await world.register('a', '127.0.0.2', usual)
+  await beat(world, from('127.0.0.2'))
+  world.local.start()
+  await world.pass(removalMs)
+  const [answer] = await Promise.all([beat(world, from(sender)), world.pass(3_000)])
+  expect(answer).toBe(status)
+})
