@@ -30,12 +30,12 @@ async function start(host: string, program: string, flags: readonly string[]): P
 const programs = { current: () => proconsul, last: () => oldRelease(lastRelease) }
 
 test.each([
-  ['current', 'current', true],
-  ['last', 'current', false],
-  ['current', 'last', false],
+  ['current', 'current'],
+  ['last', 'current'],
+  ['current', 'last'],
 ] as const)(
-  'a client of the %s release joins a server of the %s one, and lists the whole pool; short: %s',
-  async (ofClient, ofServer, isShort) => {
+  'a client of the %s release joins a server of the %s one, and fetches the whole pool afterwards',
+  async (ofClient, ofServer) => {
     const net = await claimNet()
     const server = await start(`${net}.1`, programs[ofServer](), ['-server', '-bootstrap-expect=1'])
     const client = await start(`${net}.2`, programs[ofClient](), [])
@@ -44,6 +44,6 @@ test.each([
     await client.put(`/v1/agent/join/${server.host}`, undefined)
     expect((await client.get<unknown[]>('/v1/agent/members')).length).toBeGreaterThan(680)
     await eventually('the client is in the catalog', () => client.get('/v1/catalog/node/n2'))
-    expect(client.output.includes('fetched the list of members')).toBe(isShort)
+    expect(client.output).toContain('fetched the list of members')
   },
 )

@@ -1,4 +1,5 @@
 /** A leader whose heartbeats arrive and whose entries do not. */
+import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { connect, createServer, type Socket } from 'node:net'
@@ -25,7 +26,8 @@ const servers = [1, 2, 3].map(
 )
 const sockets = new Set<Socket>()
 const stuck = new Set<Socket>()
-const tooLarge = 'too large for the network '
+/** Each test has its own, because an agent goes on trying the write of the last one. */
+let tooLarge = randomUUID()
 const dataFrame = 0
 
 /** Splits what a client of HTTP/2 sends into its preface and its frames. */
@@ -80,6 +82,7 @@ const health = async (server: AgentProcess): Promise<number> =>
 /** Resolves with the leader, once the streams with its entries are stuck. */
 async function blockedLeader(): Promise<AgentProcess> {
   onTestFailed(() => console.log(servers.map(({ output }) => output).join('\n---\n')))
+  tooLarge = randomUUID()
   for (const socket of stuck) socket.destroy()
   stuck.clear()
   const leader = await eventually('three healthy voters', async () => {
@@ -91,7 +94,6 @@ async function blockedLeader(): Promise<AgentProcess> {
     return servers.find((server) => server.name === name)
   })
   await leader.put('/v1/kv/small', 'passes')
-  // Its client gives up, or the write would be forwarded to the next leader. That takes a reset, because a client that only closes may still read.
   const [client, body] = [connect(8500, leader.host), tooLarge.repeat(120)]
   sockets.add(client.on('error', () => {}))
   client.write(

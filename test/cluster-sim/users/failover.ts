@@ -62,7 +62,7 @@ export function judgeCall(run: Run, call: Call): void {
   const remoteMs = host.datacenter === 'west' && how === 'silent' ? remoteSilenceMs : 0
   const limitMs =
     remoteMs + (promisedMs[how] + splitVoteMs) * settings.raftMultiplier + networkTrips * settings.latencyMs
-  const hasGivenUp = tookMs >= (sending.timeoutMs ?? Infinity)
+  const hasGivenUp = Math.round(tookMs) >= (sending.timeoutMs ?? Infinity)
   if (tookMs > limitMs || (isFailure(reply) && !hasGivenUp)) run.fail('fails-over', text(), [host])
 }
 
