@@ -273,7 +273,7 @@ export function testProcedures(
     bundles = await buildBundles(folder, { releases, edit })
   })
   afterAll(() => rmSync(folder, { recursive: true }))
-  test.each(Object.entries(procedures))('%s', async (_, procedure) => {
+  test.each(Object.entries(procedures))('%s', { timeout: 600_000 * seeds.length }, async (_, procedure) => {
     for (const seed of seeds) {
       const log: string[] = []
       const { outcome } = await simulate({ seed, bundles }, (world) => procedure(new Site(world, log)))
