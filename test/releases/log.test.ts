@@ -8,7 +8,6 @@ import { releasesSince } from './recorded.ts'
 import { replay, unwritten, type RecordedLog } from './replay.ts'
 import { ifFull } from '../support/full.ts'
 import { newStore } from '../support/new-store.ts'
-import { lastReleaseLevel } from '../support/old-release.ts'
 
 const { schema } = newStore()
 
@@ -18,21 +17,29 @@ function logOf(release: string): RecordedLog {
 }
 
 // Releases 0.5.0 and 0.6.0 have the same level.
-test.each(['0.3.0', '0.4.0', ...ifFull('0.5.0'), '0.6.0', '0.7.0', '0.8.0', '0.9.0', '0.10.0', '0.11.0'])(
-  'the log of %s gives the same entries, results, hashes and snapshots as it did there',
-  async (release) => {
-    const recorded = logOf(release)
-    const observations = await replay(recorded.entries)
-    // The first difference causes all later ones.
-    for (const [at, expected] of recorded.observations.entries()) {
-      const gap = observations[at]?.indexOf(unwritten) ?? -1
-      const comparable =
-        gap < 0 ? expected : expected.slice(0, gap) + unwritten + expected.slice(gap + unwritten.length)
-      expect(observations[at]).toBe(comparable)
-    }
-    expect(observations).toHaveLength(recorded.observations.length)
-  },
-)
+test.each([
+  '0.3.0',
+  '0.4.0',
+  ...ifFull('0.5.0'),
+  '0.6.0',
+  '0.7.0',
+  '0.8.0',
+  '0.9.0',
+  '0.10.0',
+  '0.11.0',
+  '0.12.0',
+])('the log of %s gives the same entries, results, hashes and snapshots as it did there', async (release) => {
+  const recorded = logOf(release)
+  const observations = await replay(recorded.entries)
+  // The first difference causes all later ones.
+  for (const [at, expected] of recorded.observations.entries()) {
+    const gap = observations[at]?.indexOf(unwritten) ?? -1
+    const comparable =
+      gap < 0 ? expected : expected.slice(0, gap) + unwritten + expected.slice(gap + unwritten.length)
+    expect(observations[at]).toBe(comparable)
+  }
+  expect(observations).toHaveLength(recorded.observations.length)
+})
 
 const refusalsOfLevel3 = [
   /set-prepared-query.*invalid session/,
@@ -84,6 +91,12 @@ const refusalsOfLevel9 = [
     [true, false].map((done) => new RegExp(`${type}.*"done":${done}`)),
   ),
 ]
+const refusalsOfLevel11 = [
+  /put-namespace.*refused/,
+  ...['change-enrolment', 'kv-delete'].flatMap((type) =>
+    [true, false].map((done) => new RegExp(`${type}.*"done":${done}`)),
+  ),
+]
 
 test.each([
   { release: '0.3.0', refusals: refusalsOfLevel3 },
@@ -95,13 +108,14 @@ test.each([
   { release: '0.9.0', refusals: refusalsOfLevel8 },
   { release: '0.10.0', refusals: refusalsOfLevel9 },
   { release: '0.11.0', refusals: refusalsOfLevel9 },
+  { release: '0.12.0', refusals: refusalsOfLevel11 },
 ])('the log of $release has the refusals of its tables', ({ release, refusals }) => {
   const text = logOf(release).observations.join('\n')
   for (const refusal of refusals) expect(refusal.test(text), refusal.source).toBe(true)
 })
 
 test('between them, the logs have every command that a release could write', () => {
-  const types = releasesSince('0.3.0')
+  const types = [...releasesSince('0.3.0'), '0.12.0']
     .filter((release) => !release.includes('-level-'))
     .flatMap((release) => logOf(release).observations)
     .flatMap((line) => /^\d+ ([^:]+): bytes/.exec(line)?.[1] ?? [])
@@ -109,5 +123,5 @@ test('between them, the logs have every command that a release could write', () 
     ...Object.keys(coreCommands),
     ...schema.commands.map(({ type }) => type),
   ] as Command['type'][]
-  expect(new Set(types)).toEqual(new Set(known.filter((type) => schema.levelOf(type) <= lastReleaseLevel)))
+  expect(new Set(types)).toEqual(new Set(known))
 })

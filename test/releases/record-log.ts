@@ -36,6 +36,13 @@ import {
   ownExportsStory,
   peerSilenceStory,
 } from './level-10-commands.ts'
+import {
+  adoptionStory,
+  canaryStory,
+  conditionalNamespaceStory,
+  enrolmentStory,
+  keysStory,
+} from './level-11-commands.ts'
 import { replay, type RecordedLog } from './replay.ts'
 
 const sample = <T>(arbitrary: fc.Arbitrary<T>, seed: number, numRuns: number): Promise<T[]> =>
@@ -145,6 +152,16 @@ const plan: readonly Step[] = [
   ...(await sample(mixed(anyLevel7Command), 10, 200)),
   ...peeringStory,
   ...hashedAddressStory,
+  { type: 'raise-format-level', level: 11 },
+  ...historyLimits,
+  ...keysStory,
+  ...conditionalNamespaceStory,
+  ...canaryStory,
+  ...adoptionStory,
+  ...enrolmentStory,
+  ...within('staging', [...historyLimits, ...keysStory, ...canaryStory]),
+  ...(await sample(mixed(anyLevel7Command), 11, 200)),
+  ...keysStory,
 ]
 
 const stores = new Stores(newStore())
