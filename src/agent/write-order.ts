@@ -51,12 +51,8 @@ export function writeOrder({ clock, elsewhere }: OrderParts): Layer {
   /** By the number of their arrival. */
   const pending = new TransientMap<number, PendingWrite>()
   let arrivals = 0
-
-  const subjectOf = (request: ClassifiedRequest): string => {
-    const { pattern, subject = pattern.split('/')[2] ?? '' } = request.route
-    const name = subject.replace('*', () => unescape(request.path.slice(pattern.length)))
-    return `${elsewhere(request) ?? ''} ${request.namespace} ${name}`
-  }
+  const subjectOf = (request: ClassifiedRequest): string =>
+    `${elsewhere(request) ?? ''} ${request.namespace} ${nameOf(request)}`
 
   const abandonedBefore = (request: ClassifiedRequest, number: number): Promise<unknown>[] => {
     if (abandoned.size === 0) return []
@@ -119,6 +115,11 @@ export function writeOrder({ clock, elsewhere }: OrderParts): Layer {
 
   return (next) => (request) =>
     request.hangUp && isOrdered(request) ? write(next, request, request.hangUp) : next(request)
+}
+
+function nameOf({ route, path }: ClassifiedRequest): string {
+  const { pattern, subject = pattern.split('/')[2] ?? '' } = route
+  return subject.replace('*', () => unescape(path.slice(pattern.length)))
 }
 
 /** Two writes can concern the same thing if the subject of one begins with that of the other. */
