@@ -88,6 +88,30 @@ test.each([
   expect(sent).toHaveLength(2)
 })
 
+test('a slow write that has ended delays no later one', async () => {
+  const { clock, sent, write } = agent()
+  const { reply } = write('PUT /v1/kv/a')
+  clock.advance(100)
+  sent[0]?.finish()
+  await reply
+  write('PUT /v1/kv/a')
+  expect(sent).toHaveLength(2)
+})
+
+test.each([
+  [16, false],
+  [17, true],
+])('behind %i slow writes to other keys, a write pauses: %s', async (count, pauses) => {
+  const { clock, sent, write } = agent()
+  for (let at = 0; at < count; at++) write(`PUT /v1/kv/${at}.`)
+  clock.advance(100)
+  write('PUT /v1/kv/a')
+  expect(sent).toHaveLength(pauses ? count : count + 1)
+  clock.advance(5)
+  await settle()
+  expect(sent).toHaveLength(count + 1)
+})
+
 test('callers who only close their sending side are served, in order', async () => {
   const { sent, write } = agent()
   const replies = [1, 2, 3].map((number) => {

@@ -100,6 +100,7 @@ test.skipIf(process.getuid?.() !== 0).each<[Owners, string, number, Owners?]>([
   [{ '.': 1000, consul: 100 }, 'consul', 100],
   [{ 'a-consul': 100, 'b-consul': 7 }, 'b-consul', 7],
   [{ a: 7, b: 8 }, 'b', 1000, { b: 1000 }],
+  [{ a: 1000, b: 0 }, 'a', 1000, { b: 1000 }],
   [{ '.': 7, 'diverged/1': 7 }, '.', 1000, { '.': 1000, 'diverged/1': 1000 }],
 ])('in a volume with %j, an agent in %s runs as %d, and takes no other data', (owners, used, user, taken) => {
   const volume = mkdtempSync(join(folder, 'volume-'))

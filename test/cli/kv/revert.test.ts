@@ -86,6 +86,18 @@ test('a deleted key that was locked or had an expiry does not come back as a per
   expect(world.keys()).toEqual({ first: '1', 'x/plain': '1' })
 })
 
+test('a revert still deletes a key that once had an expiry', async () => {
+  const world = await keyWorld({ first: '1' })
+  world.registry.apply({ type: 'raise-format-level', level: level11 })
+  await world.ask('PUT /v1/kv/p/lease?expire=1h')
+  const created = world.registry.index
+  await world.ask('DELETE /v1/kv/p/lease')
+  const deleted = world.registry.index
+  await world.ask('PUT /v1/kv/p/lease')
+  expect((await world.kv(`revert p ${created} ${deleted} ${world.registry.index}`)).code).toBe(0)
+  expect(world.keys()).toEqual({ first: '1' })
+})
+
 test.each([
   ['p', 1, 'only -keys=COUNT can prove'],
   ['-keys=3 p', 1, 'versions of 2 keys, not 3'],

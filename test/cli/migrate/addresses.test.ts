@@ -8,6 +8,7 @@ test.each([
   ['https://h1/prefix,me:pw@h2', 'https://h1/prefix h2'],
   ['me:pw@h1,you:pw@h2', 'h1 h2'],
   ['me:pw@h1:8500,h2,me:pw@h3', 'h1:8500 h2 h3'],
+  ['me:1234@h1,you:pw@h2', 'h1 h2'],
   ['h1,me@h2', 'h1 h2'],
   ['h1:8500,http://me@h2', 'h1:8500 http://h2'],
   ['me:p,w,x@h1:8500,http://me:,w@h2', 'h1:8500 http://h2'],

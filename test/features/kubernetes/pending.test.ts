@@ -55,6 +55,18 @@ test.each([
   await world.inTime(() => world.instances().length === 0)
 })
 
+test('a controller that has pods does not stand in for them', async () => {
+  const { world } = await running({ service })
+  world.kube.put(
+    aController('Deployment', 2, { replicas: 1 }),
+    aController('DaemonSet', 2, { currentNumberScheduled: 1 }),
+  )
+  setPods(world, { 'web-1': 'terminating' })
+  await world.atOnce(() => world.state() === 'absent')
+  await world.pass(stuckAfterMs + 10_000, 1_000)
+  expect(world.state()).toBe('absent')
+})
+
 test.each(['pods', 'deployments'])(
   'without the right to watch %s, the sync goes on and names that right',
   async (resource) => {

@@ -98,6 +98,8 @@ test('the clocks survive a restart, and are reset by a leave', async () => {
 test('the file is compacted as it grows', async () => {
   const known = await open()
   known.record(event('join', 'lasting'))
+  known.record(event('join', 'brief'))
+  known.record(event('failed', 'brief'))
   known.recordClocks({ member: 3, event: 7, query: 2 })
   for (let round = 0; round < 400; round++) {
     for (let at = 0; at < 20; at++) known.record(event(round % 2 ? 'failed' : 'join', `member-${at}`))
@@ -106,6 +108,7 @@ test('the file is compacted as it grows', async () => {
   expect((await readFile(file)).length).toBeLessThan(200_000)
   const again = await open()
   expect(again.list()).toEqual([['lasting', '10.0.0.1:8301']])
+  expect(await readPastMembers(file)).toContainEqual(['brief', '10.0.0.1:8301'])
   expect(again.clocks).toEqual({ member: 3, event: 7, query: 2 })
 })
 

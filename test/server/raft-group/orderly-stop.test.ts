@@ -10,15 +10,29 @@ interface Scenario {
   /** Running servers without a vote. */
   readonly learners?: string
   readonly hasRoomForTag?: boolean
+  /** Its `leave_on_terminate`. */
+  readonly leaves?: boolean
+  /** A server that never replies. */
+  readonly silent?: string
   /** Instead of a reply from the other servers. Then there is no leader either. */
   readonly outage?: (nowMs: number) => Promise<object>
 }
 
-/** A server with `leave_on_terminate` gets a signal, and no leader changes the group. */
-async function stop({ self, voters, learners = '', hasRoomForTag = true, outage }: Scenario) {
+/** A server gets a signal, and no leader changes the group. */
+async function stop({
+  self,
+  voters,
+  learners = '',
+  hasRoomForTag = true,
+  leaves = true,
+  silent,
+  outage,
+}: Scenario) {
   const clock = new ManualClock()
   const configuration = { servers: voters.split('').map((id) => ({ id, address: id, voter: true })) }
   const members = (voters + learners).split('').map((id) => ({ id, address: id, status: 'alive' }))
+  const request = (address: string): Promise<object> =>
+    address === silent ? new Promise(() => {}) : (outage?.(clock.nowMs()) ?? Promise.resolve({ status: 200 }))
   const parts = {
     raft: {
       status: () => ({ id: self, leader: outage ? undefined : 'a', configuration }),
@@ -26,7 +40,7 @@ async function stop({ self, voters, learners = '', hasRoomForTag = true, outage 
     },
     servers: { alive: () => members, byId: (id: string) => members.find((each) => each.id === id) },
     autopilot: { settings: { cleanupDeadServers: true } },
-    link: { request: () => outage?.(clock.nowMs()) ?? Promise.resolve({ status: 200 }) },
+    link: { request },
     clock,
     log: silentLogger,
   } as unknown as StopParts
@@ -37,7 +51,7 @@ async function stop({ self, voters, learners = '', hasRoomForTag = true, outage 
   const stopped = prepareStop(
     parts,
     { members: () => [], join: async () => 0, self: () => ({ status: 'alive', tags: {} }), setTags },
-    true,
+    leaves,
   )
   const end = (): boolean => (isOver = true)
   stopped.then(end, end)
@@ -48,6 +62,7 @@ async function stop({ self, voters, learners = '', hasRoomForTag = true, outage 
 const refusedFrom = (startMs: number) => (nowMs: number) =>
   nowMs < startMs ? Promise.resolve({ status: 200 }) : Promise.reject(new Error('unreachable'))
 const replaced = { self: 'c', voters: 'abc', learners: 'd' }
+const restarted = { voters: 'abcdef', leaves: false, silent: 'e' }
 
 test.each<[string, Scenario, boolean, number]>([
   ['a leader that never consents', { self: 'f', voters: 'abcdef' }, false, 15],
@@ -55,6 +70,8 @@ test.each<[string, Scenario, boolean, number]>([
   ['been cut off from its successor', { ...replaced, outage: () => new Promise(() => {}) }, false, 5],
   ['outlived all others', { ...replaced, outage: refusedFrom(0) }, false, 0],
   ['lost its route while it waits', { ...replaced, outage: refusedFrom(1_000) }, false, 5],
+  ['a silent neighbour, but reaches the leader', { ...restarted, self: 'f' }, false, 1],
+  ['a silent neighbour, but leads the others', { ...restarted, self: 'a' }, false, 1],
   ['no room for its tag', { self: 'f', voters: 'abcdef', hasRoomForTag: false }, false, 15],
 ])('whether and when a server leaves that has %s', async (_, scenario, mayLeave, seconds) => {
   expect(await stop(scenario)).toEqual([mayLeave, seconds])
