@@ -1,19 +1,18 @@
 /** Drops a byte-order mark. Throws a `SyntaxError` for other encodings, because a guess could corrupt names and passwords. */
 export function decodeText(bytes: Uint8Array): string {
-  const before = textBeforeBadByte(bytes)
-  if (before === undefined) return new TextDecoder().decode(bytes)
-  const place = before && `${placeAt(before, before.length)}: `
+  const { text, isWhole } = leadingText(bytes)
+  if (isWhole) return text
+  const place = text && `${placeAt(text, text.length)}: `
   throw new SyntaxError(`${place}this is not UTF-8 text; save it as UTF-8`)
 }
 
-/** Undefined if all is UTF-8. Empty for UTF-16, which is valid UTF-8 if it has only ASCII and no byte-order mark. */
-export function textBeforeBadByte(bytes: Uint8Array): string | undefined {
-  if (bytes.length > 1 && (bytes[0] === 0) !== (bytes[1] === 0)) return ''
+/** Up to the first bad byte. Empty for UTF-16, which is valid UTF-8 if it has only ASCII and no byte-order mark. */
+export function leadingText(bytes: Uint8Array): { readonly text: string; readonly isWhole: boolean } {
+  if (bytes.length > 1 && (bytes[0] === 0) !== (bytes[1] === 0)) return { text: '', isWhole: false }
   try {
-    new TextDecoder('utf-8', { fatal: true }).decode(bytes)
-    return undefined
+    return { text: new TextDecoder('utf-8', { fatal: true }).decode(bytes), isWhole: true }
   } catch {
-    return new TextDecoder().decode(bytes).split('\uFFFD', 1)[0]
+    return { text: new TextDecoder().decode(bytes).split('\uFFFD', 1)[0] ?? '', isWhole: false }
   }
 }
 

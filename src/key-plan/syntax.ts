@@ -1,5 +1,5 @@
 /** Checks the syntax of values. Each parser is loaded at its first use. */
-import { decodeText, textBeforeBadByte } from '../formats/text.ts'
+import { leadingText } from '../formats/text.ts'
 import { faultAt, type Fault } from './problem.ts'
 
 export const formats = ['json', 'jsonc', 'yaml', 'toml', 'xml', 'none'] as const
@@ -18,9 +18,9 @@ export function formatOf(name: string): Format {
 
 /** The text for a parser: without a byte-order mark, and with LF at the ends of lines. */
 export function decode(bytes: Uint8Array): string | Fault {
-  const before = textBeforeBadByte(bytes)
-  if (before === undefined) return withLf(decodeText(bytes))
-  return before === '' ? { code: 'not-utf8' } : faultAt('not-utf8', before, before.length)
+  const { text, isWhole } = leadingText(bytes)
+  if (isWhole) return withLf(text)
+  return text === '' ? { code: 'not-utf8' } : faultAt('not-utf8', text, text.length)
 }
 
 /** Resolves with the first fault, if there is one. */
