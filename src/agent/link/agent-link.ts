@@ -71,6 +71,11 @@ export class AgentLink {
     return this.#connectionTo({ address, datacenter: this.#datacenter })?.isOpen ?? false
   }
 
+  /** True if the last attempt to connect reached the host, but nothing listened there. */
+  wasRefused(address: string): boolean {
+    return this.#backoff.wasRefused(keyOf({ address, datacenter: this.#datacenter }))
+  }
+
   /** A counter that changes whenever anything arrives from this server. */
   arrivalsFrom(address: string): number {
     return this.#current(address)?.arrivals ?? 0

@@ -16,6 +16,7 @@ const forgetMs = 60_000
 interface Failures {
   readonly count: number
   readonly retryAtMs: number
+  readonly isRefused: boolean
 }
 
 /**
@@ -36,6 +37,10 @@ export class Backoff {
     return this.#nowMs() >= (this.#failures.get(target)?.retryAtMs ?? -Infinity)
   }
 
+  wasRefused(target: string): boolean {
+    return this.#failures.get(target)?.isRefused ?? false
+  }
+
   failed(target: string, { isRefused }: { readonly isRefused: boolean }): void {
     const nowMs = this.#nowMs()
     for (const [each, { retryAtMs }] of this.#failures) {
@@ -44,7 +49,7 @@ export class Backoff {
     const count = (this.#failures.get(target)?.count ?? 0) + 1
     const delayAfter = isRefused ? refusedDelayMs : delayMs
     const pauseMs = count <= freeAttempts ? 0 : delayAfter(count - freeAttempts, { next: this.#random })
-    this.#failures.set(target, { count, retryAtMs: nowMs + pauseMs })
+    this.#failures.set(target, { count, retryAtMs: nowMs + pauseMs, isRefused })
   }
 
   clear(): void {

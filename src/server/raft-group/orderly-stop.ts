@@ -19,7 +19,7 @@ export interface StopParts {
   readonly raft: RaftServer
   readonly servers: ServerDirectory
   readonly autopilot: Pick<Autopilot, 'settings'>
-  readonly link: Pick<AgentLink, 'request'>
+  readonly link: Pick<AgentLink, 'request' | 'wasRefused'>
   readonly clock: Clock
   readonly log: Logger
 }
@@ -106,7 +106,7 @@ function awaited(parts: StopParts, leaves: boolean, others: readonly ServerMembe
   return awaitedBeforeStop({ self, leaves, configuration, others, cleanupDeadServers })
 }
 
-/** A host refuses the connection to a server that has stopped. Silence proves nothing. */
+/** A host refuses the connection to a server that has stopped. Silence, or a missing route, proves nothing. */
 type Probed = 'running' | 'silent' | 'stopped'
 
 /** Gossip takes seconds to notice that a server has stopped, and a rollout may be faster. */
@@ -116,7 +116,7 @@ async function probeOthers(parts: StopParts): Promise<Record<'running' | 'silent
     const request = apiCall('GET /v1/status/peers', { query: { stale: true } })
     const result = await withTimeout(clock, probeMsMax, link.request(address, request)).then(
       (reply): Probed => (reply ? 'running' : 'silent'),
-      (): Probed => 'stopped',
+      (): Probed => (link.wasRefused(address) ? 'stopped' : 'silent'),
     )
     request.cancellation.cancel()
     return result

@@ -34,3 +34,14 @@ test('a pause concerns one server, and a success ends it', () => {
   backoff.succeeded('a')
   expect(backoff.isDue('a')).toBe(true)
 })
+
+test('only the last attempt tells whether a server refuses connections', () => {
+  const backoff = new Backoff()
+  const seen = [backoff.wasRefused('a')]
+  for (const isRefused of [true, false, true]) {
+    backoff.failed('a', { isRefused })
+    seen.push(backoff.wasRefused('a'))
+  }
+  backoff.succeeded('a')
+  expect([...seen, backoff.wasRefused('a')]).toEqual([false, true, false, true, false])
+})

@@ -138,7 +138,9 @@ test('a connection was used as long as a request waited on it', async () => {
 test('a request to a server that refuses connections was certainly not sent', async () => {
   const { address, kill } = await serve(async () => reply(''))
   kill()
-  await expect(newLink().request(address, requestFor('/'))).rejects.toMatchObject({ unsent: true })
+  const link = newLink()
+  await expect(link.request(address, requestFor('/'))).rejects.toMatchObject({ unsent: true })
+  expect(link.wasRefused(address)).toBe(true)
 })
 
 test('a handler is cancelled when its caller disconnects', async () => {

@@ -16,6 +16,8 @@ interface Scenario {
   readonly silent?: string
   /** Instead of a reply from the other servers. Then there is no leader either. */
   readonly outage?: (nowMs: number) => Promise<object>
+  /** The outage is that their hosts refuse connections. */
+  readonly isRefused?: boolean
 }
 
 /** A server gets a signal, and no leader changes the group. */
@@ -27,6 +29,7 @@ async function stop({
   leaves = true,
   silent,
   outage,
+  isRefused = false,
 }: Scenario) {
   const clock = new ManualClock()
   const configuration = { servers: voters.split('').map((id) => ({ id, address: id, voter: true })) }
@@ -40,7 +43,7 @@ async function stop({
     },
     servers: { alive: () => members, byId: (id: string) => members.find((each) => each.id === id) },
     autopilot: { settings: { cleanupDeadServers: true } },
-    link: { request },
+    link: { request, wasRefused: () => isRefused },
     clock,
     log: silentLogger,
   } as unknown as StopParts
@@ -59,7 +62,7 @@ async function stop({
   return [await stopped, Math.floor(clock.nowMs() / 1_000)]
 }
 
-const refusedFrom = (startMs: number) => (nowMs: number) =>
+const failsFrom = (startMs: number) => (nowMs: number) =>
   nowMs < startMs ? Promise.resolve({ status: 200 }) : Promise.reject(new Error('unreachable'))
 const replaced = { self: 'c', voters: 'abc', learners: 'd' }
 const restarted = { voters: 'abcdef', leaves: false, silent: 'e' }
@@ -68,8 +71,10 @@ test.each<[string, Scenario, boolean, number]>([
   ['a leader that never consents', { self: 'f', voters: 'abcdef' }, false, 15],
   ['a successor that gets no vote', replaced, false, 15],
   ['been cut off from its successor', { ...replaced, outage: () => new Promise(() => {}) }, false, 5],
-  ['outlived all others', { ...replaced, outage: refusedFrom(0) }, false, 0],
-  ['lost its route while it waits', { ...replaced, outage: refusedFrom(1_000) }, false, 5],
+  ['outlived all others', { ...replaced, outage: failsFrom(0), isRefused: true }, false, 0],
+  ['no route to its successor', { ...replaced, outage: failsFrom(0) }, false, 5],
+  ['lost its route while it waits', { ...replaced, outage: failsFrom(1_000) }, false, 5],
+  ['a successor that restarts', { ...replaced, outage: failsFrom(1_000), isRefused: true }, false, 5],
   ['a silent neighbour, but reaches the leader', { ...restarted, self: 'f' }, false, 1],
   ['a silent neighbour, but leads the others', { ...restarted, self: 'a' }, false, 1],
   ['no room for its tag', { self: 'f', voters: 'abcdef', hasRoomForTag: false }, false, 15],
