@@ -201,16 +201,16 @@ test.each([[[]], [['-force']]])(
 )
 
 test.each([
-  ['http://me:hush,x@A', 'http://A'],
-  ['me:hush,hush,x@A,me:hush,x@A', 'A,A'],
-  ['A,http://me:hush,x@A', 'A,http://A'],
+  ['http://me:hush@A', 'http://A'],
+  ['me:hush@A me:x@hush@A', 'A,A'],
+  ['A,http://A', 'A,http://A'],
 ])('the report shows %s as %s', async (typed, shown) => {
-  const given = typed.replaceAll('A', consul.address)
+  const given = typed.replaceAll('A', consul.address).split(' ')
   const { stdout, stderr } = await runWith([
     'migrate',
     '-format=json',
-    `-http-addr=me:hush,x@${ours.address}`,
-    given,
+    `-http-addr=me:hush@${ours.address}`,
+    ...given,
   ])
   expect(stdout + stderr).not.toContain('hush')
   expect(stdout).toContain(`-http-addr=${ours.address} ${shown.replaceAll('A', consul.address)}`)
