@@ -103,6 +103,8 @@ function outsideTls(given: ApiListener, gateway: string): EnvoyJson | undefined 
 
 function listeners(port: OpenPort, registration: Registration, label: string, filter: EnvoyJson): Resource[] {
   const tls = outsideTls(port.listener, registration.name)
+  // One certificate with bad files makes Envoy reject every change, and adding another must not close the port for that.
+  const restrictions = tls && JSON.stringify(tlsParameters(tlsOf(port.listener)))
   return distinct(gatewayAddresses(registration), ({ address }) => address).map(({ address }) =>
     listener({
       label,
@@ -110,7 +112,7 @@ function listeners(port: OpenPort, registration: Registration, label: string, fi
       direction: 'OUTBOUND',
       logs: registration.proxy.accessLogs,
       chains: [{ filters: [filter], transport_socket: tls }],
-      fallback: withdrawal(namesOn(port), rulesText([tls])),
+      fallback: { ...withdrawal(namesOn(port), rulesText([tls])), restrictions },
     }),
   )
 }

@@ -54,6 +54,8 @@ export interface Withdrawal {
   readonly services: readonly string[]
   /** The security-relevant settings, serialized. Empty if all have their defaults. */
   readonly rules: string
+  /** The part of `rules` that turns callers away. If given, a version with the same part stays, because older certificates let nobody in. */
+  readonly restrictions?: string | undefined
 }
 
 /** The value of `@type` for a message. */

@@ -28,11 +28,16 @@ export function messageType(name: string): protobuf.Type {
 
 /** A reconnecting client sends its versions, so the suffix shows whether it has the current rules of a resource that it rejects. */
 export function versionSuffixOf({ fallback }: Resource): string {
-  const rules = fallback?.kind === 'withdraw' ? fallback.rules : ''
-  return rules && `-${hash('sha256', rules, 'hex').slice(0, 16)}`
+  const texts = fallback?.kind === 'withdraw' ? [fallback.rules, fallback.restrictions] : []
+  return texts.map((text) => (text ? `-${hash('sha256', text, 'hex').slice(0, 16)}` : '')).join('')
 }
 
-export const rulesVersionOf = (version: string): string => version.split('-')[1] ?? ''
+/** Whether two versions have the same rules, or at least the same restrictions. */
+export function protectAlike(held: string, wanted: string): boolean {
+  const [, heldRules, heldRestrictions] = held.split('-')
+  const [, rules, restrictions] = wanted.split('-')
+  return rules === heldRules || (restrictions !== undefined && restrictions === heldRestrictions)
+}
 
 export function encodeResource(resource: Resource): EncodedResource {
   const { type, name, json } = resource

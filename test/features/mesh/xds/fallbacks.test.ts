@@ -8,8 +8,12 @@ import {
   messageNames,
   type Resource,
   type ResourceType,
+  type Withdrawal,
 } from '../../../../src/features/mesh/envoy/resource.ts'
+import { envoyResources } from '../../../../src/features/mesh/envoy/resources.ts'
 import { SharedEncoder } from '../../../../src/features/mesh/xds/shared-encoder.ts'
+import { allHttp, gateway, httpRoute, inFiles, web } from '../api-gateway/written.ts'
+import { apiGateway } from '../envoy/states.ts'
 
 const textOf = ({ bytes }: EncodedResource): string => Buffer.from(bytes).toString()
 
@@ -153,6 +157,44 @@ test('a rejected listener is removed only if its rules for TLS have changed, als
   expect([client.has('in'), client.fallbacks.closed]).toEqual(['nothing', ['db']])
   client.follow(withTls('2', 'TLSv1_3'))
   expect([client.has('in'), client.fallbacks.closed]).toEqual(['2', []])
+})
+
+/** The fallback of an API gateway's listener. Without certificates, it is in plaintext. */
+function fallbackWith(names: readonly string[], more: object = {}): Resource['fallback'] {
+  const Certificates = names.map((Name) => ({ Kind: 'file-system-certificate', Name }))
+  const files = names.map((name) => inFiles(name, { cert: '/cert', key: '/key' }))
+  const edge = gateway(web({ TLS: { Certificates, ...more } }))
+  const resources = envoyResources(apiGateway([allHttp, ...files, edge, httpRoute('shop')]))
+  return resources.find(({ type }) => type === 'listener')?.fallback
+}
+
+test.each([
+  ['another certificate', ['a'], ['a', 'b'], {}, '1'],
+  ['one certificate less', ['a', 'b'], ['a'], {}, '1'],
+  ['a higher version of TLS', ['a'], ['a'], { MinVersion: 'TLSv1_3' }, 'nothing'],
+  [
+    'other ciphers',
+    ['a'],
+    ['a', 'b'],
+    { CipherSuites: ['TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384'] },
+    'nothing',
+  ],
+  ['its first certificate', [], ['a'], {}, 'nothing'],
+])('an API gateway rejects a listener with %s', (_change, before, after, more, kept) => {
+  const client = new Client({ listener: [] })
+  client.follow(listener('in', '1', fallbackWith(before)))
+  client.connect()
+  client.follow(listener('in', 'bad', fallbackWith(after, more)))
+  expect(client.has('in')).toBe(kept)
+})
+
+test.each([[[]], [['a']]])('a rejected listener stays if it has a version from 0.11.0: %j', (names) => {
+  const client = new Client({ listener: [] })
+  const fallback = fallbackWith(names) as Withdrawal
+  client.follow(withTls('1', fallback.rules))
+  client.connect()
+  client.follow(listener('in', 'bad', fallback))
+  expect(client.has('in')).toBe('1')
 })
 
 const routes = (paths: readonly string[]): Resource => ({

@@ -3,7 +3,7 @@
  * as long as the client rejects the resource. Pure.
  */
 import type { HeldBack } from '../../watch/proxy-state.ts'
-import { rulesVersionOf, versionSuffixOf, type EncodedResource } from '../encode.ts'
+import { protectAlike, versionSuffixOf, type EncodedResource } from '../encode.ts'
 import type { Protocol, Snapshot, Versioned } from '../protocol.ts'
 import type { Resource, ResourceType } from '../../envoy/resource.ts'
 import type { SharedEncoder } from '../shared-encoder.ts'
@@ -182,7 +182,7 @@ export class Fallbacks {
     for (const [key, refused] of this.#refused) {
       const { type, name, version } = refused
       const held = this.#client.heldVersionOf(type, name)
-      if (!held || rulesVersionOf(held.version) === rulesVersionOf(version)) continue
+      if (!held || protectAlike(held.version, version)) continue
       refused.isWithdrawn = true
       this.#client.withdraw(type, name)
       withdrawn.set(key, refused)
