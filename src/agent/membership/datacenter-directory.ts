@@ -11,6 +11,7 @@ import { serverOf, type ServerMember } from './tags.ts'
 interface DirectoryParts {
   readonly pool: GossipPool
   readonly clock: Clock
+  readonly wallNowMs: () => number
   readonly log: Logger
   /** The file that preserves the names of the other datacenters across restarts. */
   readonly file?: string | undefined
@@ -51,12 +52,12 @@ export class DatacenterDirectory {
   }
 
   /**
-   * The reachable servers, nearest first, grouped by cluster. The first cluster is the one to use; the others only
-   * have the same datacenter name. Undefined if the datacenter does not exist.
+   * The reachable servers, nearest first, grouped by cluster. The first cluster is the one to use; the others have
+   * the same datacenter name, and may replace it. Undefined if the datacenter does not exist.
    */
   clusters(datacenter: string): readonly Cluster[] | undefined {
     if (!this.#servers.has(datacenter)) return this.missing().includes(datacenter) ? [] : undefined
-    return this.#duplicates?.inOrder(datacenter).map(({ id, servers }) => ({
+    return this.#duplicates?.usable(datacenter).map(({ id, servers }) => ({
       id,
       servers: this.#nearestFirst(servers.filter(({ status }) => status === 'alive')),
     }))

@@ -19,6 +19,7 @@ interface DuplicateDatacentersParts {
   /** The WAN pool. */
   readonly pool: GossipPool
   readonly clock: Clock
+  readonly wallNowMs: () => number
   readonly log: Logger
 }
 
@@ -33,6 +34,8 @@ type Tags = Readonly<Record<string, string>>
 
 /** After its start, a server discovers the others one by one. The first to respond need not be the one in use. */
 const settledMs = 10_000
+/** Gossip can need a few minutes to notice that the servers that a new cluster replaces are gone. */
+const newForMs = 300_000
 /** One tag for each datacenter name that two clusters share: `asks:west` is `2:` and the ID of the cluster. */
 const tagPrefix = 'asks:'
 
@@ -52,8 +55,24 @@ export class DuplicateDatacenters {
     this.#settledAtMs = parts.clock.nowMs() + settledMs
   }
 
+  /**
+   * The clusters that a request may try, in order. If the one in use has a live server, it may only be restarting, or
+   * behind a firewall. Moving on would send all writes to a cluster that was misnamed or forgotten, for good. So until
+   * gossip gives that server up, only a cluster that is new enough to be a rebuild can take over.
+   */
+  usable(datacenter: string): readonly Cluster[] {
+    const clusters = this.#inOrder(datacenter)
+    const running = clusters.findIndex(({ servers }) => servers.some(({ status }) => status === 'alive'))
+    return clusters.filter((cluster, place) => running < 0 || place <= running || this.#isNew(cluster))
+  }
+
+  /** Its own clock dated it. A date far in the future says nothing about its age. */
+  #isNew({ servers }: Cluster): boolean {
+    return Math.abs(this.#parts.wallNowMs() - foundedOf(servers) * 1_000) < newForMs
+  }
+
   /** The cluster to use comes first: the one that responded last or, if unknown, the oldest. */
-  inOrder(datacenter: string): readonly Cluster[] {
+  #inOrder(datacenter: string): readonly Cluster[] {
     const clusters = byAge(this.#servers.get(datacenter) ?? [])
     const chosen = clusters.find(({ id }) => id === this.#choices.get(datacenter)?.cluster)
     return chosen ? [chosen, ...clusters.filter((cluster) => cluster !== chosen)] : clusters
@@ -111,7 +130,7 @@ export class DuplicateDatacenters {
   }
 
   #warn(datacenter: string): void {
-    const living = this.inOrder(datacenter).flatMap(({ id, servers }) => {
+    const living = this.#inOrder(datacenter).flatMap(({ id, servers }) => {
       const nodes = servers.filter(({ status }) => status === 'alive').map(({ node }) => node)
       return nodes.length > 0 ? [{ id, text: `${id} (${nodes.sort().join(', ')})` }] : []
     })
@@ -136,13 +155,12 @@ function byAge(servers: readonly ServerMember[]): Cluster[] {
   const byId = Map.groupBy(servers, ({ cluster }) => cluster)
   byId.delete('')
   return [...byId]
-    .map(([id, members]) => ({
-      id,
-      servers: members,
-      since: Math.min(...members.map((each) => each.founded)),
-    }))
-    .sort((a, b) => a.since - b.since || compareText(a.id, b.id))
-    .map(({ id, servers: members }) => ({ id, servers: members }))
+    .map(([id, members]) => ({ id, servers: members }))
+    .sort((a, b) => foundedOf(a.servers) - foundedOf(b.servers) || compareText(a.id, b.id))
+}
+
+function foundedOf(servers: readonly ServerMember[]): number {
+  return Math.min(...servers.map(({ founded }) => founded))
 }
 
 /** `clusters` are ordered by age, which decides between simultaneous choices. */

@@ -5,8 +5,11 @@ import type { PoolMember } from '../../../src/gossip/index.ts'
 import { ManualClock } from '../../support/manual-clock.ts'
 import { FakePool, serverMember } from '../../server/fake-pool.ts'
 
-/** Of a cluster; the later in the alphabet, the younger. */
-const cluster = (id: string) => ({ tags: { cluster: id, founded: String(id.charCodeAt(0)) } })
+/** In seconds. The later in the alphabet, the younger. */
+const foundedAt = (id: string) => 1_000_000 + id.charCodeAt(0)
+const cluster = (id: string) => ({ tags: { cluster: id, founded: String(foundedAt(id)) } })
+/** All clusters of `cluster` have just been founded. */
+const wallNowMs = () => foundedAt('z') * 1_000
 const all = [
   serverMember('a.dc1', 'dc1'),
   serverMember('b.dc2', 'dc2', cluster('x')),
@@ -19,7 +22,7 @@ const all = [
 function directoryOf(wan: FakePool, log = silentLogger): DatacenterDirectory {
   const directory = new DatacenterDirectory('dc1')
   const clock = new ManualClock()
-  directory.follow({ pool: wan.pool, clock, log })
+  directory.follow({ pool: wan.pool, clock, wallNowMs, log })
   clock.advance(60_000)
   return directory
 }
@@ -93,6 +96,53 @@ describe('when two clusters have the same name', () => {
     expect(nodes(directory, 'dc2')).toEqual([['x.dc2', 'y.dc2'], ['old.dc2']])
   })
 
+  const gossipOnOld = ['alive', 'failed', 'left'] as const
+  test.each([
+    // A restart or a firewall must not send writes to a cluster that has been running beside it.
+    { ageS: 301, usedIf: ['failed', 'left'] },
+    // It may be a rebuild, and gossip needs a minute or more to notice that the old servers are gone.
+    { ageS: 299, usedIf: ['alive', 'failed', 'left'] },
+    { ageS: -1, usedIf: ['alive', 'failed', 'left'] },
+    // Its clock is wrong, so its age is unknown.
+    { ageS: -86_400, usedIf: ['failed', 'left'] },
+  ])('a cluster that is $ageS s old can replace one whose server is $usedIf', ({ ageS, usedIf }) => {
+    const isUsed = (status: PoolMember['status']): boolean => {
+      const pool = new FakePool(here, { ...old, status }, ...others)
+      const directory = new DatacenterDirectory('dc1')
+      const nowMs = (foundedAt('p') + ageS) * 1_000
+      directory.follow({
+        pool: pool.pool,
+        clock: new ManualClock(),
+        wallNowMs: () => nowMs,
+        log: silentLogger,
+      })
+      return nodes(directory, 'dc2')?.flat().includes('x.dc2') ?? false
+    }
+    expect(gossipOnOld.filter(isUsed)).toEqual(usedIf)
+  })
+
+  test('one live server keeps a cluster in use, and only the next cluster replaces it', () => {
+    const established = (name: string, id: string, founded: number) =>
+      serverMember(`${name}.dc2`, 'dc2', { tags: { cluster: id, founded: String(founded) } })
+    const [a, b] = [established('a', 'first', 1_000), established('b', 'first', 1_000)]
+    const { pool, directory } = started(
+      a,
+      b,
+      established('c', 'second', 2_000),
+      established('d', 'third', 3_000),
+    )
+    pool.tell('failed', { ...a, status: 'failed' })
+    expect(nodes(directory, 'dc2')).toEqual([['b.dc2']])
+    pool.tell('failed', { ...b, status: 'failed' })
+    expect(nodes(directory, 'dc2')).toEqual([[], ['c.dc2']])
+    directory.noteAnswer('dc2', 'second', 'first')
+    pool.tell('join', a)
+    expect(nodes(directory, 'dc2')).toEqual([['c.dc2']])
+    for (const server of pool.members.filter(({ tags }) => tags['dc'] === 'dc2'))
+      pool.tell('failed', { ...server, status: 'failed' })
+    expect(directory.clusters('dc2')?.[0]).toEqual({ id: 'second', servers: [] })
+  })
+
   test('all servers of a datacenter use the same cluster, also after restarts', () => {
     const first = started(old, ...others)
     const second = started(old, ...others)
@@ -110,7 +160,7 @@ describe('when two clusters have the same name', () => {
   test('a server that has just started waits for the oldest to turn up', () => {
     const pool = new FakePool(here, ...others)
     const directory = new DatacenterDirectory('dc1')
-    directory.follow({ pool: pool.pool, clock: new ManualClock(), log: silentLogger })
+    directory.follow({ pool: pool.pool, clock: new ManualClock(), wallNowMs, log: silentLogger })
     directory.noteAnswer('dc2', 'p', 'p')
     pool.tell('join', old)
     expect(nodes(directory, 'dc2')).toEqual([['old.dc2'], ['x.dc2', 'y.dc2']])
