@@ -62,7 +62,9 @@ export class DuplicateDatacenters {
    */
   usable(datacenter: string): readonly Cluster[] {
     const clusters = this.#inOrder(datacenter)
-    const running = clusters.findIndex(({ servers }) => servers.some(({ status }) => status === 'alive'))
+    // Only the pool knows that `force-leave` has marked a server as leaving, because that causes no event.
+    const isAlive = ({ node }: ServerMember): boolean => this.#parts.pool.member(node)?.status === 'alive'
+    const running = clusters.findIndex(({ servers }) => servers.some(isAlive))
     return clusters.filter((cluster, place) => running < 0 || place <= running || this.#isNew(cluster))
   }
 

@@ -121,6 +121,16 @@ describe('when two clusters have the same name', () => {
     expect(gossipOnOld.filter(isUsed)).toEqual(usedIf)
   })
 
+  test('force-leave gives up a server at once, although gossip reports no event for that', () => {
+    const established = serverMember('x.dc2', 'dc2', { tags: { cluster: 'second', founded: '2000' } })
+    const { pool, directory } = started(old)
+    directory.noteAnswer('dc2', 'm', 'm')
+    pool.tell('join', established)
+    expect(nodes(directory, 'dc2')).toEqual([['old.dc2']])
+    pool.members = pool.members.map((each) => (each === old ? { ...old, status: 'leaving' } : each))
+    expect(nodes(directory, 'dc2')?.at(-1)).toEqual(['x.dc2'])
+  })
+
   test('one live server keeps a cluster in use, and only the next cluster replaces it', () => {
     const established = (name: string, id: string, founded: number) =>
       serverMember(`${name}.dc2`, 'dc2', { tags: { cluster: id, founded: String(founded) } })
