@@ -4,7 +4,7 @@ import { Client, credentials } from '@grpc/grpc-js'
 import { expect, onTestFinished, test } from 'vitest'
 import { Cancellation } from '../../../src/base/cancellation.ts'
 import { silentLogger, type Logger } from '../../../src/base/logger.ts'
-import { LinkLost } from '../../../src/agent/link/index.ts'
+import { AgentLink, LinkLost } from '../../../src/agent/link/index.ts'
 import { LinkConnection } from '../../../src/agent/link/connection.ts'
 import { linkLimits } from '../../../src/agent/link/limits.ts'
 import { linkService } from '../../../src/agent/link/service-definition.ts'
@@ -141,6 +141,14 @@ test('a request to a server that refuses connections was certainly not sent', as
   const link = newLink()
   await expect(link.request(address, requestFor('/'))).rejects.toMatchObject({ unsent: true })
   expect(link.wasRefused(address)).toBe(true)
+})
+
+test('a connection that fails for another reason does not count as refused', async () => {
+  const { address } = await serve(async () => reply(''))
+  const link = new AgentLink({ log: silentLogger, datacenter: 'dc2', credentials: plainText })
+  onTestFinished(() => link.close())
+  await expect(link.request(address, requestFor('/'))).rejects.toMatchObject({ unsent: true })
+  expect(link.wasRefused(address)).toBe(false)
 })
 
 test('a handler is cancelled when its caller disconnects', async () => {

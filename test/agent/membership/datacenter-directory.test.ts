@@ -186,16 +186,19 @@ describe('when two clusters have the same name', () => {
     expect(nodes(directory, 'dc2')).toEqual([['x.dc2', 'y.dc2']])
   })
 
-  test('a warning names both, once', () => {
+  test.each([
+    ['new', others],
+    ['established', others.map((each) => ({ ...each, tags: { ...each.tags, founded: '2000' } }))],
+  ])('a warning names both, once, if the second is %s', (_age, joining) => {
     const warnings: [string, Fields | undefined][] = []
     const log: Logger = {
       ...silentLogger,
       warn: (sentence, fields) => void warnings.push([sentence, fields]),
     }
     const pool = new FakePool(here, old)
-    directoryOf(pool, log)
-    for (const other of others) pool.tell('join', other)
-    pool.tell('update', others[0] as PoolMember)
+    directoryOf(pool, log).noteAnswer('dc2', 'm', 'm')
+    for (const other of joining) pool.tell('join', other)
+    pool.tell('update', joining[0] as PoolMember)
     pool.tell('failed', { ...old, status: 'failed' })
     const sentence = expect.stringContaining('two clusters have the same -datacenter')
     expect(warnings).toEqual([[sentence, { datacenter: 'dc2', asked: 'm (old.dc2)', ignored: 'p (x.dc2)' }]])
