@@ -29,10 +29,14 @@ const withService = (name: string, more: object = {}) => ({
 })
 
 /** The milliseconds until the test passes. */
-async function timeUntil({ world }: Site, holds: () => Promise<boolean> | boolean): Promise<number> {
+async function timeUntil(
+  { world }: Site,
+  holds: () => Promise<boolean> | boolean,
+  what = 'the wait ends',
+): Promise<number> {
   const beganMs = world.nowMs
   while (!(await holds())) {
-    expect(world.nowMs - beganMs, 'the wait ends').toBeLessThan(60_000)
+    expect(world.nowMs - beganMs, what).toBeLessThan(60_000)
     await world.sleep(5)
   }
   return world.nowMs - beganMs
@@ -131,11 +135,12 @@ export const starts = {
     for (const host of hosts) await host.stop()
     await untilHealthy(site, server, 'web', 0)
     for (const [at, host] of hosts.entries()) host.start(at < 4 ? { services: [] } : {})
-    const tookMs = await timeUntil(site, async () => {
+    const areBack = async (): Promise<boolean> => {
       const { length } = await server.json<unknown[]>('health/service/web?passing')
       return length >= 10 && (await server.json<unknown[]>('health/state/critical')).length === 0
-    })
-    expect(tookMs, 'the returns are confirmed').toBeLessThan(10_000)
+    }
+    const what = 'the returns are confirmed'
+    expect(await timeUntil(site, areBack, what), what).toBeLessThan(10_000)
     expect(await server.json('catalog/service/web')).toHaveLength(10)
   },
 } satisfies Record<string, StartProcedure>
