@@ -48,9 +48,13 @@ test('a plan finds the planted bug list-rests-on-short-answer', { tags: 'full' }
   const steps = [{ type: 'reinstall', atMs: 50_000, host: 'a', forMs: 70_000, tokenAfterMs: 0 }] as const
   // Three servers would together name nearly all members.
   const settings = { ...plainSettings, servers: 1, latencyMs: 4 } as const
-  const { violation } = await attempt({
-    plan: withLargePools({ seed: 16, settings, steps }),
-    bundles: await planted('list-rests-on-short-answer'),
-  })
-  expect(violation?.promise).toBe('all-members')
+  const built = await planted('list-rests-on-short-answer')
+  const broken = new Set<string | undefined>()
+  // A short answer is a random sample, which may happen to have all members that the judge expects.
+  for (const seed of [16, 17, 18, 19]) {
+    const { violation } = await attempt({ plan: withLargePools({ seed, settings, steps }), bundles: built })
+    broken.add(violation?.promise)
+  }
+  broken.delete(undefined)
+  expect([...broken]).toEqual(['all-members'])
 })

@@ -247,7 +247,7 @@ export const mutations: Readonly<Record<string, Mutation>> = {
     file: 'src/agent/local/sync/core/sync-machine.ts',
     find: 'this.#ticket.isBare(issued.reading)',
     replace: 'true',
-    effect: 'A host that returns stays failed for 15 s.',
+    effect: 'A host that returns stays failed.',
   },
   'every-start-is-a-storm': {
     file: 'src/server/leader/start-rounds.ts',
@@ -404,6 +404,6 @@ export const mutations: Readonly<Record<string, Mutation>> = {
     file: 'src/gossip/core/pool-core.ts',
     find: `this.hasWholePool || acceptsPart(request)`,
     replace: `true`,
-    effect: 'An older agent that joins through a newcomer takes a handful of members for the pool.',
+    effect: 'A server that joins through a newcomer takes a handful of members for the pool.',
   },
 }

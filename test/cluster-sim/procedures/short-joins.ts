@@ -82,4 +82,13 @@ export const shortJoins = {
     const older = Object.assign(site.client('older', 31, [30]), { release: lastRelease })
     await expectWholeFirstList(site, older.start())
   },
+
+  // Unlike a client agent, it would not fetch the rest.
+  'a server that joins through a newcomer gets the whole pool': async (site) => {
+    const { clients } = await largePool(site)
+    const newcomer = site.client('new', 30, [1])
+    cutOff(site, newcomer, clients)
+    await untilJoined(site, newcomer.start())
+    await expectWholeFirstList(site, site.server(2, [30]).start())
+  },
 } satisfies Record<string, Procedure>
