@@ -39,11 +39,14 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: 'The failure of one more server stops {{ $labels.job }}'
+      # A rolling restart can change the leader once for each server, and `increase` extrapolates a little beyond that.
       - alert: ProconsulLeaderChanges
-        expr: sum by (job) (increase(consul_raft_state_leader[1h])) > 3
+        expr: >-
+          sum by (job) (round(increase(consul_raft_state_leader[1h])))
+          > clamp_min(count by (job) (max_over_time(consul_server_isLeader[1h])), 3)
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.job }} changed its leader more than three times in an hour'
+          summary: '{{ $labels.job }} changed its leader {{ $value }} times in an hour'
       - alert: ProconsulWritesSlow
         expr: rate(consul_raft_commitTime_sum[5m]) / rate(consul_raft_commitTime_count[5m]) > 200
         for: 10m

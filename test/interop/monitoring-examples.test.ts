@@ -41,6 +41,22 @@ const shop = (state: string, values: string, namespace = ''): object => ({
   values,
 })
 
+/** The servers become the leader in turn. The last scrape precedes the evaluation, so `increase` extrapolates. */
+const elections = (servers: number, count: number): object[] =>
+  Array.from({ length: servers }, (_, at) => {
+    const target = `job="proconsul", instance="s${at}"`
+    const wins = Array.from({ length: count }, (__, turn) =>
+      Math.max(0, Math.floor((turn - at) / servers) + 1),
+    )
+    return [
+      { series: `consul_server_isLeader{${target}}`, values: `${at === 0 ? 1 : 0}x300` },
+      {
+        series: `consul_raft_state_leader{${target}}`,
+        values: `_x220 0x9 ${wins.join(' ')} ${wins.at(-1)}x${8 - count}`,
+      },
+    ]
+  }).flat()
+
 /** Names of the alerts after four hours. */
 const cases = [
   {
@@ -165,6 +181,20 @@ const cases = [
       { series: `consul_server_isLeader{${labels}}`, values: isLeader },
       ...backups('0+60x300'),
     ],
+    fires,
+  })),
+  // A rolling restart may stop each server while it leads.
+  ...(
+    [
+      [1, 3, []],
+      [3, 3, []],
+      [3, 4, ['ProconsulLeaderChanges']],
+      [5, 5, []],
+      [5, 6, ['ProconsulLeaderChanges']],
+    ] as const
+  ).map(([servers, count, fires]) => ({
+    name: `${count} elections among ${servers} servers`,
+    series: [...elections(servers, count), ...backups('0+60x300')],
     fires,
   })),
   { name: 'no backup at all', series: [], fires: ['ProconsulBackupMissing'] },
