@@ -50,7 +50,8 @@ describe.runIf(isCurrent)('what a Consul peer stores', { timeout: 240_000 }, () 
   async function peer(PeerName: string, dialer: AgentProcess, Exports: readonly string[]): Promise<void> {
     const acceptor = dialer === ours ? consul : ours
     const token = await eventually('a token', () => ask(acceptor, 'POST /v1/peering/token', { PeerName }))
-    await ask(dialer, 'POST /v1/peering/establish', { PeerName, ...token })
+    // A new Consul server issues tokens before it has its own certificate.
+    await eventually('a peering', () => ask(dialer, 'POST /v1/peering/establish', { PeerName, ...token }))
     await ask(ours, `PUT /v1/peering/${PeerName}`, { Exports })
   }
 
