@@ -67,6 +67,11 @@ export class Federation {
     for (const site of this.sites) await this.ready(site)
   }
 
+  async startSite(site: Site): Promise<void> {
+    await Promise.all([...site.servers, site.client].map((host) => host.start()))
+    await this.ready(site)
+  }
+
   /** Waits until every server has a leader and three voters. */
   async ready({ servers }: Site): Promise<void> {
     for (const server of servers)

@@ -51,8 +51,11 @@ describe.skipIf(!consul).each([true, false])(
       })
       bed.configure({ acl: { tokens: { master: bed.token } } }, [bed.primary])
       for (const host of bed.hosts) host.program = consul
-      await bed.start()
-      await eventually('Consul accepts policies', () => bed.primary.servers[0].ask('GET /v1/acl/policies'))
+      // A secondary that starts beside its primary changes leaders, and can stay in Consul's legacy ACL mode.
+      await bed.startSite(bed.primary)
+      for (const server of bed.primary.servers)
+        await eventually('Consul accepts policies', () => server.ask('GET /v1/acl/policies?stale'))
+      await bed.startSite(bed.secondary)
       await createPolicies(bed)
       await eventually('the agents have tokens', () => issueTokens(bed))
       for (const host of bed.hosts)
