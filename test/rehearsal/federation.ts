@@ -68,7 +68,7 @@ export class Federation {
   }
 
   async startSite(site: Site): Promise<void> {
-    await Promise.all([...site.servers, site.client].map((host) => host.start()))
+    await Promise.all(site.hosts.map((host) => host.start()))
     await this.ready(site)
   }
 
