@@ -23,6 +23,8 @@ const countsApartMax = 3
 const whenSlow = ['ping', 'GET /v1/status/leader']
 /** A real agent's coordinate moves with the load of the machine, so only the first report is certain. */
 const coordinateReport = 'PUT /v1/coordinate/update'
+/** If a server's packet overtakes its answer to a join, the real agent joins again. So these servers only answer. */
+const quiet = '-hcl=gossip_lan { gossip_interval = "24h" probe_interval = "24h" }'
 const shutdown = new Shutdown()
 let real: AgentProcess, simulated: AgentProcess
 
@@ -35,7 +37,7 @@ async function startFromSources(agent: AgentProcess, nodeOptions: string): Promi
 async function startServer(host: string): Promise<AgentProcess> {
   const tokens = `tokens { initial_management = "${sharedToken}" default = "${sharedToken}" }`
   const acl = `-hcl=acl { enabled = true default_policy = "deny" ${tokens} }`
-  const server = new AgentProcess(host, 'server', ['-dev', '-log-level=warn', `-encrypt=${key}`, acl])
+  const server = new AgentProcess(host, 'server', ['-dev', '-log-level=warn', `-encrypt=${key}`, acl, quiet])
   await startFromSources(server, preload('message-probe.ts'))
   await eventually('the namespace exists', () => server.put('/v1/namespace', { Name: 'dev' }))
   return server
