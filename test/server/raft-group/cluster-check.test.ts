@@ -80,6 +80,11 @@ test.each<[string, Partial<typeof usual>, string]>([
     { report: listing({ id: 'self', voter: false }) },
     'yields',
   ],
+  [
+    'a cluster that has added it, but has lost no such voter',
+    { report: listing({ id: 'self', voter: false, isNew: true }) },
+    'reports',
+  ],
   ['a cluster in retry_join that misses its name', { report: listing(moved), isInRetryJoin: true }, 'yields'],
   [
     'a cluster in retry_join with a running namesake',

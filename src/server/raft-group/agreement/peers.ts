@@ -23,6 +23,8 @@ export interface GroupMember extends Server {
   readonly node: string | undefined
   /** Only the leader knows. */
   readonly isSilent: boolean
+  /** A non-voter that has not taken the place of a lost voter with its name. */
+  readonly isNew?: boolean
 }
 
 export interface Report {

@@ -25,6 +25,7 @@ export const unchangedCases: Cases = {
   'a new retry_join while the old servers run moves a client after it has left':
     neighbours.newJoinAddressWhileOldRuns,
   'a wiped first server yields, also after a restart': wiped.wipedFirstServerYields,
+  'it also yields if the leader has already replaced its former self': servers.voterIsReplacedByItsWipedSelf,
   'a wiped and renamed first server is reported, and takes no client': wiped.wipedAndRenamedFirstServer,
   'a client takes the copy of a single server only after join': neighbours.copyOfSingleServer,
   'a replaced server that returns under another name takes no client': neighbours.replacedServerReturns('s2'),
@@ -41,6 +42,8 @@ export const unchangedCases: Cases = {
 export const changedCases: Cases = {
   'nor does a replaced server that returns under the same name': neighbours.replacedServerReturns('s1'),
   'an intact single server at the address of a namesake serves': servers.intactAtNamesakesAddress,
+  'a former client that founds its own cluster serves': servers.hostBecomesSingleServer('client'),
+  'so does a server that has left': servers.hostBecomesSingleServer('server'),
   'a stale join address takes no client during an outage, and both sides say so': neighbours.staleJoinAddress,
   "a neighbour at a saved member's address takes no client": neighbours.neighbourAtSavedAddress,
   "the pools stay apart when a dead member's address is reused": neighbours.deadMembersAddressReused,

@@ -1,7 +1,8 @@
 /** Which cluster a server belongs to when names, addresses or disks are reused. */
 import { expect } from 'vitest'
 import { until } from '../../host/sample-cluster.ts'
-import { ip, type Procedure, type Site } from '../site.ts'
+import type { Undo } from '../../host/world.ts'
+import { ip, type Agent, type Procedure, type Site } from '../site.ts'
 import { keepsReading } from './scenes.ts'
 
 const logs = (site: Site, text: string): Promise<void> =>
@@ -20,6 +21,45 @@ const meetDuringRestore: Procedure = async (site) => {
   await site.world.sleep(10_000)
   expect([await blue.read(), await green.read()]).toEqual(['later', 'saved'])
   for (const server of [blue, green]) await server.raises('two-clusters')
+}
+
+/** The new server leads, but its slow disk delays its cluster's ID. So the leader of `old` takes it for empty, and adds it. */
+async function foundBeside(site: Site, old: readonly Agent[], host: Agent): Promise<void> {
+  const from = site.log.length
+  const hasLogged = (text: string): boolean => site.log.slice(from).some((line) => line.includes(text))
+  const separate = (): Undo[] => old.map(({ machine }) => site.world.network.cut(machine, host.machine))
+  const faults = [host.machine.disk.slowDown(50), ...separate()]
+  host.wipe().start({ server: true, bootstrap_expect: 1, retry_join: [] })
+  while (!hasLogged('leader found')) await site.world.sleep(1)
+  for (const end of faults) end()
+  await Promise.all(old.map((server) => server.ask('PUT', `agent/join/${host.machine.address}`)))
+  // It must not see their group before the change.
+  const cuts = separate()
+  await until(site.world, 'it is added', () => hasLogged(`${host.name} joins as a non-voter`))
+  for (const end of cuts) end()
+  await host.raises('two-clusters')
+}
+
+export const hostBecomesSingleServer =
+  (role: 'client' | 'server'): Procedure =>
+  async (site) => {
+    const servers = await site.threeServers()
+    const host = site.client('app', 9, [1, 2, 3]).start({ server: role === 'server' })
+    await host.write('old')
+    if (role === 'server') await host.hasVoters('app s1 s2 s3')
+    await host.ask('PUT', 'agent/leave')
+    await foundBeside(site, servers, await host.stop())
+    await host.write('new')
+    await Promise.all([keepsReading(site, host, 'new'), keepsReading(site, servers[0], 'old')])
+  }
+
+export const voterIsReplacedByItsWipedSelf: Procedure = async (site) => {
+  const [first, ...others] = await site.threeServers()
+  await first.stop()
+  await site.world.sleep(30_000)
+  await foundBeside(site, others, first)
+  await site.world.sleep(5_000)
+  expect((await first.ask('GET', 'catalog/nodes')).status).toBe(500)
 }
 
 export const intactAtNamesakesAddress: Procedure = async (site) => {
