@@ -244,7 +244,9 @@ const steps: Readonly<Record<string, () => Promise<unknown>>> = {
   },
 
   async 'with a server outside, pods and machines find each other too'() {
+    // An empty server without join addresses takes the cluster of its first caller, so the old pods must be gone.
     await run(['helm', 'uninstall', 'proconsul', '-n', 'proconsul', '--wait'])
+    await until('they are gone', async () => (await kubectl('get -n proconsul pods -o name')).trim() === '')
     await kubectl('delete -n shop service/orders')
     await machine?.stop()
     const own = ofMachine(serverPair, { initial_management: firstToken, default: firstToken })
