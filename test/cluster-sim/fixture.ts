@@ -18,12 +18,16 @@ export interface Fixture {
 export function useSimulator(): Fixture {
   const folder = mkdtempSync(join(tmpdir(), 'proconsul-cluster-sim-'))
   const workers: Worker[] = []
+  let released: Promise<Bundles> | undefined
   afterAll(async () => {
     await Promise.all(workers.map((worker) => worker.stop()))
     rmSync(folder, { recursive: true })
   })
   return {
-    build: (edit) => buildBundles(folder, { releases: ['current', lastRelease], ...(edit && { edit }) }),
+    build: async (edit) => ({
+      ...(await (released ??= buildBundles(folder, { releases: [lastRelease] }))),
+      ...(await buildBundles(folder, { releases: ['current'], ...(edit && { edit }) })),
+    }),
     newWorker: () => workers[workers.push(new Worker()) - 1] as Worker,
   }
 }

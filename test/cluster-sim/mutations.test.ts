@@ -9,6 +9,8 @@ import { loadPlan } from './search/plan-file.ts'
 const simulator = useSimulator()
 const unedited = await simulator.build()
 const worker = simulator.newWorker()
+/** A process keeps the optimized code of only one bundle. */
+const control = simulator.newWorker()
 const seedsMax = 30
 
 const planFileOf = (name: string): string => join(import.meta.dirname, 'mutations', `${name}.json`)
@@ -24,7 +26,7 @@ test.each(names.filter((name) => existsSync(planFileOf(name))))(
       const plan = { ...saved, seed }
       const outcome = await worker.attempt({ plan, bundles })
       if (!outcome.violation) continue
-      const without = await worker.attempt({ plan, bundles: unedited })
+      const without = await control.attempt({ plan, bundles: unedited })
       return expect(without.violation?.promise).not.toBe(outcome.violation.promise)
     }
     expect.fail(`${seedsMax} seeds of its plan do not find it`)
