@@ -14,7 +14,7 @@ COPY . .
 # Where the Node.js inside the program comes from: see SECURITY.md.
 ARG NODEJS_ORG_MIRROR
 ARG PROCONSUL_NODE_FROM
-RUN node scripts/run.mjs scripts/image.ts /image busybox curl jq nc.openbsd pgrep setpriv tini \
+RUN node scripts/image.ts /image busybox curl jq nc.openbsd pgrep setpriv tini \
   && scripts/package/image/lay-out.sh /image
 
 # The program and a few tools. The entrypoint becomes the user node, or consul over Consul's data.

@@ -3,7 +3,7 @@
  * started again with an empty catalog, and through a thousand client agents with one service each. These are simulated in
  * one process, with the product's own parts except gossip.
  *
- *     node scripts/run.mjs bench/burst.ts [proconsul | consul] [--services=1000] [--agents=1000]
+ *     node bench/burst.ts [proconsul | consul] [--services=1000] [--agents=1000]
  *
  * Also prints the processor time of all agents and servers, because the machine may be busy.
  */

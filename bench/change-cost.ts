@@ -1,7 +1,7 @@
 /**
  * Divides what one changed instance costs three servers, by leaving out or adding one thing at a time. This needs root.
  *
- *     CONSUL=FILE node scripts/run.mjs bench/change-cost.ts [--only=secured,consul] [--rounds=6] [--warm-up=200]
+ *     CONSUL=FILE node bench/change-cost.ts [--only=secured,consul] [--rounds=6] [--warm-up=200]
  *                                                           [--release=0.11.0] [--beside=FILE,FILE]
  *
  * Each set-up has the real hosts of `real-hosts.ts` that a change concerns: its own, and eight followers. All

@@ -2,7 +2,7 @@
  * Measures what healthy services cost three servers that own them: some send a heartbeat every 10 s, through all servers in
  * turn, and as many have a TCP check with that interval. Exits with code 1 if they write to the log or change their status.
  *
- *     node scripts/run.mjs bench/cluster-services.ts [--instances=5000] [--seconds=20]
+ *     node bench/cluster-services.ts [--instances=5000] [--seconds=20]
  */
 import { once } from 'node:events'
 import { createServer } from 'node:net'

@@ -1,7 +1,7 @@
 /**
  * How long `kv get` takes from its start to its end. The bundle, the given programs and Consul take turns, and ask the same agent.
  *
- *     CONSUL=FILE node scripts/run.mjs bench/commands.ts [EXECUTABLE ...] [--rounds=40]
+ *     CONSUL=FILE node bench/commands.ts [EXECUTABLE ...] [--rounds=40]
  */
 import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'

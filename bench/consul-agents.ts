@@ -2,8 +2,8 @@
  * Measures the load that client agents of Consul cause on three servers, ours and Consul's: when they register everything, at
  * rest, and after a restart of all servers. Both clusters run at the same time.
  *
- *     node scripts/run.mjs scripts/executable.ts /tmp/proconsul
- *     node scripts/run.mjs bench/consul-agents.ts /tmp/proconsul [--agents=300] [--settle=40] [--seconds=120]
+ *     node scripts/executable.ts /tmp/proconsul
+ *     node bench/consul-agents.ts /tmp/proconsul [--agents=300] [--settle=40] [--seconds=120]
  *
  * `--seconds` is the time at rest; 0 leaves that part out. Uses CPU time instead of elapsed time, because the machine may be
  * busy.

@@ -1,8 +1,8 @@
 /**
  * What recording denials costs the callers that are allowed: alone, and while another caller floods the same agent.
  *
- *     node scripts/run.mjs bench/denials.ts --release=0.11.0    takes --seconds=3 --rounds=5 --warm-up=3
- *     node scripts/run.mjs bench/denials.ts flood               only the rows whose titles contain a word
+ *     node bench/denials.ts --release=0.11.0    takes --seconds=3 --rounds=5 --warm-up=3
+ *     node bench/denials.ts flood               only the rows whose titles contain a word
  */
 import { eventually } from '../test/support/eventually.ts'
 import { bundlesWithAccessControl } from './bundles.ts'

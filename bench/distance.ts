@@ -2,7 +2,7 @@
  * Measures writes with 2, 10 and 40 ms between the servers, for Proconsul and Consul. Each server advertises the
  * address of a proxy that delays the traffic of other servers to its port 8300. Gossip is not delayed.
  *
- *     node scripts/run.mjs bench/distance.ts --seconds=3
+ *     node bench/distance.ts --seconds=3
  */
 import { openLine } from '../test/support/slow-line.ts'
 import { BenchCluster, type BenchAgent } from './clusters.ts'

@@ -2,7 +2,7 @@
  * Many hosts enrol at the same moment, at three servers with the fastest Raft timing. Each host runs the product's
  * enrolment, with its own key and files, but all share this process, and none goes on to start an agent.
  *
- *     node scripts/run.mjs bench/enrolment.ts [--hosts=200]
+ *     node bench/enrolment.ts [--hosts=200]
  */
 import { randomUUID } from 'node:crypto'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'

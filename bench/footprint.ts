@@ -1,9 +1,9 @@
 /**
  * Measures an idle client agent: CPU time of its start, memory, and CPU time when idle. Three idle servers run beside it.
  *
- *     node scripts/run.mjs scripts/executable.ts /tmp/proconsul
- *     node scripts/run.mjs bench/footprint.ts /tmp/proconsul [--settle=60] [--seconds=60]
- *     node scripts/run.mjs bench/footprint.ts --release=0.7.0      beside that release; both run from their bundles
+ *     node scripts/executable.ts /tmp/proconsul
+ *     node bench/footprint.ts /tmp/proconsul [--settle=60] [--seconds=60]
+ *     node bench/footprint.ts --release=0.7.0      beside that release; both run from their bundles
  *
  * Uses CPU time instead of elapsed time, because the machine may be busy.
  */

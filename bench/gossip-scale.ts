@@ -2,7 +2,7 @@
  * Simulates large pools in memory, with their own clock: how long it takes until all members know of a change, the
  * traffic of idle members, false alarms, and the memory for each known member.
  *
- *     node scripts/run.mjs bench/gossip-scale.ts [--members=1000,5000] [--seed=1]
+ *     node bench/gossip-scale.ts [--members=1000,5000] [--seed=1]
  *
  * The same seed gives the same results. 5,000 members need 12 GB of memory, 1,000 members need 1 GB.
  */

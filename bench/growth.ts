@@ -2,7 +2,7 @@
  * Writes a million values of 1 KB while one server is down, then starts it during further writes. Prints the size of
  * the data directory and its parts, the time to catch up, the worst event loop delay, and the number of elections.
  *
- *     node scripts/run.mjs bench/growth.ts [--writes=1000000]
+ *     node bench/growth.ts [--writes=1000000]
  */
 import { readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,7 +1,7 @@
 /**
  * Measures the time from a TTL update on one client agent until another client agent shows it.
  *
- *     node scripts/run.mjs bench/health-delay.ts [--changes=40]
+ *     node bench/health-delay.ts [--changes=40]
  *
  * The result depends on whether the reader uses the leader, so each server leads in turn. This needs Consul 1.15 or newer.
  */

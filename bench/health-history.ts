@@ -2,7 +2,7 @@
  * Measures what the history of health adds to applying a registration, in microseconds of processor time on each server, and
  * the longest pause for an eviction. Both states get the same entries in turns, so that noise affects them alike.
  *
- *     node scripts/run.mjs bench/health-history.ts
+ *     node bench/health-history.ts
  */
 import { historyEntries } from '../src/features/history/tables.ts'
 import { evict } from '../src/features/history/eviction.ts'

@@ -1,7 +1,7 @@
 /**
  * Measures the processor time of all servers for one change of a service, while programs on one host watch it through their agent.
  *
- *     node scripts/run.mjs bench/host-watchers.ts --programs=200 --changes=30 --rounds=3 --release=0.7.0
+ *     node bench/host-watchers.ts --programs=200 --changes=30 --rounds=3 --release=0.7.0
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { chosenRelease, ourBundle } from './bundles.ts'

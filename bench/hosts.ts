@@ -1,7 +1,7 @@
 /**
  * Measures what the caches of many hosts cost three servers, and how soon the last host knows of a change.
  *
- *     node scripts/run.mjs bench/hosts.ts [--hosts=2000] [--followed=20] [--services=200] [--instances=10]
+ *     node bench/hosts.ts [--hosts=2000] [--followed=20] [--services=200] [--instances=10]
  *                                         [--changes=50] [--seconds=16]
  *
  * Each host follows `followed` of the services, and `changes` instances a second change their health. One process simulates all

@@ -2,7 +2,7 @@
  * Tests whether a busy server still responds to gossip probes: pings it twenty times a second under full load from
  * `wrk`, and prints the response times. Other members wait for 500 ms.
  *
- *     node scripts/run.mjs bench/isolation.ts [--seconds=10]
+ *     node bench/isolation.ts [--seconds=10]
  */
 import { createSocket } from 'node:dgram'
 import { setTimeout as sleep } from 'node:timers/promises'

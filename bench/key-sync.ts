@@ -1,7 +1,7 @@
 /**
  * What `kv diff` and `kv sync` cost for many YAML files of 1 kB, and how soon too many are refused. Needs GNU time.
  *
- *     node scripts/run.mjs bench/key-sync.ts [--files=10000] [--refusal]
+ *     node bench/key-sync.ts [--files=10000] [--refusal]
  */
 import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'

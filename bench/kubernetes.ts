@@ -2,7 +2,7 @@
  * Measures the sync with a real API server, in a client agent beside three servers. The slices are written directly, because
  * the agent lists no pods. Exits with code 1 if anything is written to the log while nothing changes.
  *
- *     node scripts/run.mjs bench/kubernetes.ts [--services=500] [--pods=10] [--changes=100] [--seconds=65]
+ *     node bench/kubernetes.ts [--services=500] [--pods=10] [--changes=100] [--seconds=65]
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { anEndpoint, aSlice, type PodState } from '../test/features/kubernetes/objects.ts'

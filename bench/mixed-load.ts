@@ -2,7 +2,7 @@
  * Measures the leader's memory after a mixed load: puts, registrations, reads and blocking queries. The result of an older
  * release follows the table.
  *
- *     node scripts/run.mjs bench/mixed-load.ts [--release=0.7.0] [--registrations=10000] [--watchers=4000]
+ *     node bench/mixed-load.ts [--release=0.7.0] [--registrations=10000] [--watchers=4000]
  *                                              [--slices=8] [--warm-up-slices=8]
  */
 import { chosenRelease, ourBundle } from './bundles.ts'

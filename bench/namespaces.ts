@@ -1,7 +1,7 @@
 /**
  * Measures what namespaces cost: requests inside one and at a listener, requests without any beside a build that has none, and fifty empty ones.
  *
- *     node scripts/run.mjs bench/namespaces.ts [--release=0.8.0 | --before=PROGRAM] [--starts=3] [--slices=28] [--warm-up-slices=12] [--idle=20]
+ *     node bench/namespaces.ts [--release=0.8.0 | --before=PROGRAM] [--starts=3] [--slices=28] [--warm-up-slices=12] [--idle=20]
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { chosenRelease, ourBundle } from './bundles.ts'

@@ -1,7 +1,7 @@
 /**
  * Times every route and command that users call, at a usual size and at ten times that, with ACLs, beside Consul. Needs root.
  *
- *     CONSUL=FILE node scripts/run.mjs bench/operations.ts [EXECUTABLE]
+ *     CONSUL=FILE node bench/operations.ts [EXECUTABLE]
  *
  *     --all                prints every row, and not only those that miss the aim
  *     --only=session,txn   the rows whose title contains one of these

@@ -2,7 +2,7 @@
  * Measures how soon the web UI shows a change of a registry with 1,500 services and 6,000 instances, and how long the
  * page and the server work for it; also how soon the first services appear, and how long typing takes. Needs Chromium on PATH.
  *
- *     node scripts/run.mjs bench/page.ts [--changes=10]
+ *     node bench/page.ts [--changes=10]
  *
  * `PROCONSUL=PATH` measures another release, with its own page.
  */

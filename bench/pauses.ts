@@ -3,7 +3,7 @@
  * of them is handled, with a million keys and 100,000 instances. Runs in one process, without sockets. Counts processor
  * time, because other programs may use the machine.
  *
- *     node scripts/run.mjs bench/pauses.ts [--keys=1000000] [--instances=100000] [--rounds=5] [PART OF A REQUEST ...]
+ *     node bench/pauses.ts [--keys=1000000] [--instances=100000] [--rounds=5] [PART OF A REQUEST ...]
  */
 import { Cancellation } from '../src/base/cancellation.ts'
 import { dnsWorld } from '../test/dns/dns-world.ts'

@@ -1,7 +1,7 @@
 /**
  * Compares two peered clusters of ours with two of Consul's, each of three servers.
  *
- *     node scripts/run.mjs bench/peering.ts [--instances=5000] [--changes=20] [--only=proconsul]
+ *     node bench/peering.ts [--instances=5000] [--changes=20] [--only=proconsul]
  *
  * The exporter accepts and the importer dials. Writers and readers ask the leaders. This needs Consul 1.14 or newer.
  */

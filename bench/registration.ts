@@ -2,7 +2,7 @@
  * Measures what a server does with a registration besides HTTP and Raft: processor time of each step, for small and large
  * catalogs. The leader takes all steps, its followers the last two.
  *
- *     node scripts/run.mjs bench/registration.ts
+ *     node bench/registration.ts
  */
 import { elsewhere } from '../src/api/remote-datacenter.ts'
 import type { RegistryContext } from '../src/api/reading/registry-context.ts'

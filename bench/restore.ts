@@ -2,7 +2,7 @@
  * Measures what a large catalog with its history costs in the state alone: to register it, to write its snapshot, and to
  * restore that, with blocks and with a frame for each record, as below format level 5. Each run has a process of its own.
  *
- *     node scripts/run.mjs bench/restore.ts [--instances=60000] [--rounds=3]
+ *     node bench/restore.ts [--instances=60000] [--rounds=3]
  */
 import { execFileSync } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'

@@ -2,8 +2,8 @@
  * Shows what three servers need for a large registry: fills it through the API, then measures memory, starts, elections,
  * and the delay of a change to thousands of blocking queries. Gossip takes no part, because the nodes are only records.
  *
- *     node scripts/run.mjs scripts/executable.ts /tmp/proconsul
- *     node scripts/run.mjs bench/scale.ts /tmp/proconsul [--nodes=10000] [--instances=20] [--watchers=4000] [--rounds=5]
+ *     node scripts/executable.ts /tmp/proconsul
+ *     node bench/scale.ts /tmp/proconsul [--nodes=10000] [--instances=20] [--watchers=4000] [--rounds=5]
  */
 import { rmSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'

@@ -4,7 +4,7 @@
  * code 0 if it passed, 1 if it failed, and 2 if it has no verdict (`soak/verdict.ts`). It builds its own bundle, with the short
  * retention times of `soak/shortened.ts`.
  *
- *     node scripts/run.mjs bench/soak.ts [--minutes=60] [--rate=10] [--kill-every=5]
+ *     node bench/soak.ts [--minutes=60] [--rate=10] [--kill-every=5]
  */
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { loadavg, tmpdir } from 'node:os'

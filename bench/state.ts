@@ -2,7 +2,7 @@
  * Measures what it costs a server to apply puts and to take snapshots of them, with and without versions of keys. Each case
  * runs in a process of its own, in turn.
  *
- *     node scripts/run.mjs bench/state.ts [--puts=200000] [--rounds=5]
+ *     node bench/state.ts [--puts=200000] [--rounds=5]
  */
 import { execFileSync } from 'node:child_process'
 import { setFlagsFromString } from 'node:v8'

@@ -2,7 +2,7 @@
  * Measures the Raft log on a disk: synced writes of several entries, one after the other as in Raft, with and without
  * truncating old entries.
  *
- *     node scripts/run.mjs bench/store.ts [--seconds=1] [--folder=/where/the/disk/is]
+ *     node bench/store.ts [--seconds=1] [--folder=/where/the/disk/is]
  */
 import { execFileSync } from 'node:child_process'
 import { randomBytes } from 'node:crypto'

@@ -2,7 +2,7 @@
  * Shows where a write spends its time, at the leader and through a follower: the median time of each stage of single
  * puts, then what each server does per put under load. Linux only; system calls need `strace`.
  *
- *     node scripts/run.mjs bench/trace.ts [--seconds=2]
+ *     node bench/trace.ts [--seconds=2]
  */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'

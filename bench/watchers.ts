@@ -2,10 +2,10 @@
  * Measures how long it takes until the last of many blocking queries has its answer, and how many are woken by other
  * changes.
  *
- *     node scripts/run.mjs bench/watchers.ts                   beside Consul, if it is found as for `npm run bench`
- *     node scripts/run.mjs bench/watchers.ts --watchers=4000 --rounds=5 --seconds=60
- *     node scripts/run.mjs bench/watchers.ts --release=0.7.0       also beside that release; both run from their bundles
- *     node scripts/run.mjs bench/watchers.ts --identities=1000     ours with access control, and as many service identities
+ *     node bench/watchers.ts                   beside Consul, if it is found as for `npm run bench`
+ *     node bench/watchers.ts --watchers=4000 --rounds=5 --seconds=60
+ *     node bench/watchers.ts --release=0.7.0       also beside that release; both run from their bundles
+ *     node bench/watchers.ts --identities=1000     ours with access control, and as many service identities
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'

@@ -2,7 +2,7 @@
  * How long a change takes to reach all Envoy sidecars of one client agent, and what that costs the agent, beside Consul.
  * Each sidecar belongs to another service, and all have the same three HTTP upstreams with ten instances each.
  *
- *     CONSUL=FILE node scripts/run.mjs bench/xds.ts [--proxies=200] [--rounds=5] [--warm-up=2] [--limits=1]
+ *     CONSUL=FILE node bench/xds.ts [--proxies=200] [--rounds=5] [--warm-up=2] [--limits=1]
  *
  * Both run without their limits on rates, which would hide their speed: 50 certificates a second, and for Consul 250 updates of
  * proxies a second. `--limits=1` keeps these defaults.

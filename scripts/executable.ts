@@ -1,4 +1,4 @@
-/** Creates the single executable for this machine: `node scripts/run.mjs scripts/executable.ts FILE`. */
+/** Creates the single executable for this machine: `node scripts/executable.ts FILE`. */
 import { mkdirSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import './build.ts'

@@ -12,6 +12,6 @@ if (isForAll && isFromGit) {
 }
 // A clone that was installed with `npm ci` or --omit=dev, or linked for everybody, runs its sources.
 if (command !== 'ci' && !isForAll && existsSync('node_modules/typescript')) {
-  process.argv[2] = 'scripts/build.ts'
-  await import('./run.mjs')
+  await import('./set-up.mjs')
+  await import('./build.ts')
 }

@@ -2,7 +2,7 @@
  * Shows that a change does nothing to the simulated clusters: each seed must give the same packets, files and log lines as with the agent of an
  * earlier commit. Both need the same version and format level.
  *
- *     node scripts/run.mjs test/cluster-sim/same-traces.ts COMMIT SEED...
+ *     node test/cluster-sim/same-traces.ts COMMIT SEED...
  */
 import { execFileSync } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'

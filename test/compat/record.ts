@@ -1,5 +1,5 @@
 /**
- * Writes down what Consul answers: `CONSUL=FILE node scripts/run.mjs test/compat/record.ts [NAME ...]`, with names of the
+ * Writes down what Consul answers: `CONSUL=FILE node test/compat/record.ts [NAME ...]`, with names of the
  * recordings below. Cases that have an answer keep it.
  */
 import { Agent, withAccessControl } from './agents.ts'

@@ -17,7 +17,7 @@ const unnoticed = `The applications saw:
 test('no call fails and no write runs twice when a leader is killed or frozen, and nothing is left', async () => {
   const TMPDIR = mkdtempSync(join(tmpdir(), 'proconsul-example-'))
   onTestFinished(() => rmSync(TMPDIR, { recursive: true }))
-  const args = [join(import.meta.dirname, '../../scripts/run.mjs'), 'scripts/example.ts', 'failover']
+  const args = [join(import.meta.dirname, '../../scripts/example.ts'), 'failover']
   const { code, stdout, stderr } = await run(args, { TMPDIR, CONSUL_HTTP_SSL: 'true' }, process.execPath)
   expect(readdirSync(TMPDIR)).toEqual([])
   expect({ code, stderr }, stdout).toEqual({ code: 0, stderr: '' })

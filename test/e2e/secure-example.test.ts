@@ -8,7 +8,7 @@ import { run } from '../support/agent-process.ts'
 test('a host enrols, discovers without a token, may not write, and stops when it is removed', async () => {
   const TMPDIR = mkdtempSync(join(tmpdir(), 'proconsul-example-'))
   onTestFinished(() => rmSync(TMPDIR, { recursive: true }))
-  const args = [join(import.meta.dirname, '../../scripts/run.mjs'), 'scripts/example.ts', 'secure']
+  const args = [join(import.meta.dirname, '../../scripts/example.ts'), 'secure']
   const { code, stdout, stderr } = await run(args, { TMPDIR, CONSUL_HTTP_SSL: 'true' }, process.execPath)
   expect(readdirSync(TMPDIR)).toEqual([])
   expect({ code, stderr }, stdout).toEqual({ code: 0, stderr: '' })

@@ -2,7 +2,7 @@
  * Writes `VERSION/log.json.gz`: a seeded log with every command, and what the current code makes of it.
  * Run it for each release. The logs of older releases come from earlier versions of this script.
  *
- *     node scripts/run.mjs test/releases/record-log.ts
+ *     node test/releases/record-log.ts
  */
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -3,8 +3,8 @@
  * and record, and packs what is on its disk into a folder with its name, with what it answered itself.
  * The data of earlier releases comes from earlier versions of this script.
  *
- *     node scripts/run.mjs test/releases/record.ts 0.11.0
- *     node scripts/run.mjs test/releases/record.ts 0.11.0 9     the servers hold that format level
+ *     node test/releases/record.ts 0.11.0
+ *     node test/releases/record.ts 0.11.0 9     the servers hold that format level
  */
 import { execFileSync } from 'node:child_process'
 import { generateKeyPairSync } from 'node:crypto'

@@ -8,7 +8,7 @@ const root = join(import.meta.dirname, '../../..')
 const withoutPorts = (text: string): string => text.replaceAll(/:\d{4,5}\b/g, ':PORT')
 
 test('it prints what docs/mesh.md shows, needs no agent, and leaves none', async () => {
-  const args = [join(root, 'scripts/run.mjs'), 'scripts/example.ts', 'mesh']
+  const args = [join(root, 'scripts/example.ts'), 'mesh']
   const { code, stdout, stderr } = await run(args, { CONSUL_HTTP_SSL: 'true' }, process.execPath)
   expect({ code, stderr }).toEqual({ code: 0, stderr: '' })
   const page = readFileSync(join(root, 'docs/mesh.md'), 'utf8')

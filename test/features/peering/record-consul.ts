@@ -2,7 +2,7 @@
  * Records what a real Consul sends to a dialer, for `consul-messages.test.ts`. It needs an empty Consul server of 1.14 or newer:
  *
  *     consul agent -dev -grpc-tls-port=8503 &
- *     node scripts/run.mjs test/features/peering/record-consul.ts http://127.0.0.1:8500
+ *     node test/features/peering/record-consul.ts http://127.0.0.1:8500
  */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
