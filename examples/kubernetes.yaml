@@ -90,7 +90,7 @@ spec:
                   matchLabels: { app: proconsul }
       containers:
         - name: proconsul
-          image: registry.example.org/proconsul:0.12.0
+          image: registry.example.org/proconsul:0.13.0
           args: [agent, -bind=$(POD_IP)]
           env:
             - name: POD_IP

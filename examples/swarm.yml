@@ -5,7 +5,7 @@
 version: '3.8'
 
 x-agent: &agent
-  image: registry.example.org/proconsul:0.12.0
+  image: registry.example.org/proconsul:0.13.0
   networks: [registry]
   volumes: ['data:/consul/data']
   # Containers of a swarm have two networks.
