@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Unpacks an older release from the history of this repository into .peers/, with its packages, to run it beside this one.
 #
-#     scripts/get-release.sh 0.11.0     prints its folder
+#     scripts/get-release.sh 0.12.0     prints its folder
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -17,7 +17,8 @@ case ${1-} in
   0.9.0) commit=a4f4fc910d916ede9c06f2c6cd070dc8d38ce860 ;;
   0.10.0) commit=b56adad431b2ab95d6ea7f52e26dfc2a05bb9866 ;;
   0.11.0) commit=737f3a6384d1cb8f783fcb880596ab755004f784 ;;
-  *) echo "get-release: unknown release '${1-}'; known are 0.1.0 to 0.11.0" >&2; exit 2 ;;
+  0.12.0) commit=ffcef99e5cf1d26fe1856de45657c5561abe04b9 ;;
+  *) echo "get-release: unknown release '${1-}'; known are 0.1.0 to 0.12.0" >&2; exit 2 ;;
 esac
 folder=$PWD/.peers/proconsul-$1
 if [ -d "$folder" ]; then

@@ -29,6 +29,9 @@ import { instanceTable } from '../../src/features/cluster-services/tables.ts'
 import { overrideTable } from '../../src/features/overrides/table.ts'
 import { silenceTable } from '../../src/features/notifications/silences/table.ts'
 import { preparedQueries } from '../../src/features/queries/table.ts'
+import { adoptionTable } from '../../src/features/adoptions/table.ts'
+import { openYieldFile } from '../../src/server/raft-group/agreement/yield-file.ts'
+import { adoptedCluster } from './record-level-11.ts'
 import { portsOf, sidecarFlags } from './record-ports.ts'
 import { bytesOf, expectAnswers, jsonOf, releasesSince, replay, saved, unpackInto } from './recorded.ts'
 
@@ -129,6 +132,8 @@ const written = [
     ...['0.7.0', '0.8.0', '0.9.0', '0.10.0'].map((release) => ({ release, own: [175, 191] })),
     { release: '0.11.0-level-9', own: [] },
     { release: '0.11.0', own: [203] },
+    { release: '0.12.0-level-10', own: [203] },
+    { release: '0.12.0', own: [203, 13, 210] },
   ].map(({ release, own }) => ({
     release,
     codes: [1, 3, 4, 6, 7, 8, 9, 10, 11, 12, 20, 21, 22, 23, 24, 25, 40, 41, 60, 61].concat(
@@ -172,7 +177,9 @@ test('between them, the backups have every kind of record that a release could w
   const known = [blockKind, ...Object.values(kinds), ...schema.kinds.map(({ kind }) => kind)]
   const released = known.filter((kind) => (schema.levelOfKind(kind) ?? 0) <= lastReleaseLevel)
   // The server of `namespaces.test.ts` has the list of namespaces, and those of `peering.test.ts` have peerings and imports.
-  expect(new Set(released).symmetricDifference(records)).toEqual(new Set([kinds.indexOffset, 195, 200, 201]))
+  // That of `secured.test.ts` has the tables of enrolment.
+  const elsewhere = [kinds.indexOffset, 195, 200, 201, 211, 212, 213]
+  expect(new Set(released).symmetricDifference(records)).toEqual(new Set(elsewhere))
 })
 
 test.each(releases)('a backup of %s can be restored', async (release) => {
@@ -416,6 +423,24 @@ describe.each(releasesSince('0.8.0'))('the data of %s', (release) => {
     const { services } = await new RegistrationFiles(unpack(release, 'client'), silentLogger).load()
     expect(services.find(({ id }) => id === 'web-1')?.registeredTags).toEqual(['a', 'b'])
   })
+})
+
+test.each(releasesSince('0.12.0'))('a server of %s has what format level 11 adds', async (release) => {
+  const state = await stateIn(release)
+  expect(state.table(adoptionTable).rows().all()).toMatchObject([{ cluster: adoptedCluster }])
+  expect(state.table(overrideTable).rows().all()).toContainEqual(
+    expect.objectContaining({ serviceName: 'search', withTag: 'canary' }),
+  )
+  expect(state.kvVersions('purged').run().value).toEqual([])
+  expect(state.kvVersions('folder/leased').run().value[0]).toMatchObject({ wasHeld: true })
+  expect(state.store(historyTimelines).current().copy()).toContainEqual(
+    expect.objectContaining({ incidentSince: expect.any(Number) }),
+  )
+})
+
+test.each(releasesSince('0.12.0-level-10'))('a wiped server of %s knows to whom it yields', (release) => {
+  const { loaded } = openYieldFile(unpack(release, 'yielding'), silentLogger)
+  expect(loaded).toContainEqual(expect.objectContaining({ node: expect.stringMatching(/^voter-1[56]$/) }))
 })
 
 test.each(releasesSince('0.10.0'))(

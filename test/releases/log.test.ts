@@ -115,7 +115,7 @@ test.each([
 })
 
 test('between them, the logs have every command that a release could write', () => {
-  const types = [...releasesSince('0.3.0'), '0.12.0']
+  const types = releasesSince('0.3.0')
     .filter((release) => !release.includes('-level-'))
     .flatMap((release) => logOf(release).observations)
     .flatMap((line) => /^\d+ ([^:]+): bytes/.exec(line)?.[1] ?? [])

@@ -124,8 +124,15 @@ export const level5Targets = [
   'health/traffic-changes?since=1970-01-02T00:00:00Z',
 ]
 
-/** Starts a client without servers, whose only container crashes. The cause stays in the folder `endings`. */
-export async function startAndCrashContainer(client: AgentProcess, socketPath: string): Promise<void> {
+/**
+ * Starts a client whose only container crashes once the catalog has it and the server is gone. The cause stays in
+ * the folder `endings`.
+ */
+export async function startAndCrashContainer(
+  client: AgentProcess,
+  server: AgentProcess,
+  socketPath: string,
+): Promise<void> {
   const engine = new MockEngine(socketPath)
   await engine.start()
   const labels = { SERVICE_NAME: 'boxed' }
@@ -134,8 +141,11 @@ export async function startAndCrashContainer(client: AgentProcess, socketPath: s
   try {
     engine.set('a', { labels, ports: { '80/tcp': ['0.0.0.0:8080'] } })
     client.environment = { DOCKER_HOST: `unix://${socketPath}` }
-    await client.start()
-    await eventually('the container is registered', isRegistered)
+    await Promise.all([server.start(), client.start()])
+    await eventually('the catalog has the container', async () => {
+      return (await client.get<unknown[]>('/v1/catalog/service/boxed')).length > 0
+    })
+    await server.kill()
     engine.set('a', { labels, status: 'exited', exitCode: 3 })
     engine.emit('a', 'die', { name: 'a', exitCode: '3' })
     await eventually('the container is deregistered', async () => !(await isRegistered()))

@@ -3,24 +3,34 @@
  * and record, and packs what is on its disk into a folder with its name, with what it answered itself.
  * The data of earlier releases comes from earlier versions of this script.
  *
- *     node test/releases/record.ts 0.11.0
- *     node test/releases/record.ts 0.11.0 9     the servers hold that format level
+ *     node test/releases/record.ts 0.12.0
+ *     node test/releases/record.ts 0.12.0 10    the servers hold that format level
  */
 import { execFileSync } from 'node:child_process'
-import { generateKeyPairSync } from 'node:crypto'
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { newClusterKey } from '../../src/features/enrolment/cluster-key.ts'
+import { operatorToken } from '../e2e/enrolment/secured-site.ts'
 import { need } from '../interop/program.ts'
 import { AgentProcess } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
 import { oldRelease, type Release } from '../support/old-release.ts'
 import { Receiver } from '../support/receiver.ts'
+import {
+  writeAccess,
+  writeCatalog,
+  writeKeys,
+  writeLockDelay,
+  writeLocks,
+  writeVersions,
+} from './record-core.ts'
 import { level4Flags, level4Targets, writeLevel4 } from './record-level-4.ts'
 import { level5Targets, startAndCrashContainer, writeLevel5 } from './record-level-5.ts'
 import { level6Flags, startExpiry, taggedService, writeLevel6, writeTagsAndExpiry } from './record-level-6.ts'
 import { writeLevel7 } from './record-level-7.ts'
 import { writeLevel10, writePeeredLevel10 } from './record-level-10.ts'
+import { wipeFounder, writeLevel11 } from './record-level-11.ts'
 import { writeLocalFiles, writePendingRemovals } from './record-local-files.ts'
 import { clientAnswers, serverAnswers, writeNamespaces } from './record-namespaces.ts'
 import {
@@ -32,10 +42,11 @@ import {
   writePeerings,
 } from './record-peering.ts'
 import { portsOf, sidecarFlags, untilPortsSaved } from './record-ports.ts'
+import { claimSecuredNet, securedNet, writeSecured, type Secrets } from './record-secured.ts'
 
 const release = process.argv[2] as Release
 const heldLevel = process.argv[3]
-const hasLevel10 = Number(heldLevel ?? Infinity) >= 10
+const hasLevel11 = Number(heldLevel ?? Infinity) >= 11
 const program = oldRelease(release)
 const target = join(import.meta.dirname, heldLevel ? `${release}-level-${heldLevel}` : release)
 const folder = mkdtempSync(join(tmpdir(), 'proconsul-record-'))
@@ -74,151 +85,11 @@ function pack(name: string): void {
   ])
 }
 
-async function save(server: AgentProcess, name: string): Promise<Buffer> {
-  const { status, body } = await server.api.request('GET', '/v1/snapshot')
+async function save(server: AgentProcess, name: string, query = ''): Promise<Buffer> {
+  const { status, body } = await server.api.request('GET', '/v1/snapshot', { query })
   if (status !== 200) throw new Error(body.toString())
   writeFileSync(join(target, `${name}.snap`), body)
   return body
-}
-
-interface Session {
-  readonly ID: string
-}
-
-async function session(server: AgentProcess, more: object): Promise<string> {
-  const { ID } = JSON.parse(await server.put('/v1/session/create', { Node: server.name, ...more })) as Session
-  return ID
-}
-
-async function writeCatalog(server: AgentProcess): Promise<void> {
-  const Check = {
-    CheckID: 'ping',
-    Name: 'ping',
-    Status: 'warning',
-    Notes: 'n',
-    Output: 'slow',
-    ServiceID: 'db-1',
-  }
-  await server.put('/v1/catalog/register', {
-    Node: 'outside',
-    ID: '11111111-2222-3333-4444-555555555555',
-    Address: '10.0.0.9',
-    TaggedAddresses: { wan: '198.51.100.9' },
-    NodeMeta: { rack: 'a1' },
-    Service: {
-      ID: 'db-1',
-      Service: 'db',
-      Tags: ['primary', 'ü'],
-      Port: 5432,
-      Address: '10.0.0.10',
-      Meta: { version: '9' },
-      Weights: { Passing: 3, Warning: 2 },
-      TaggedAddresses: { lan: { Address: '10.0.0.10', Port: 5432 } },
-    },
-    Check,
-  })
-  for (const name of ['gone', 'thinner']) {
-    const Service = { ID: 'old', Service: 'old' }
-    await server.put('/v1/catalog/register', {
-      Node: name,
-      Address: '10.0.0.8',
-      Service,
-      Check: { Name: 'c' },
-    })
-  }
-  await server.put('/v1/catalog/deregister', { Node: 'thinner', ServiceID: 'old' })
-  await server.put('/v1/catalog/deregister', { Node: 'thinner', CheckID: 'c' })
-  await server.put('/v1/catalog/deregister', { Node: 'gone' })
-  await server.put('/v1/coordinate/update', {
-    Node: 'outside',
-    Coord: { Vec: [0.01, 0, 0, 0, 0, 0, 0, 0], Error: 1.5, Adjustment: 0, Height: 0.00001 },
-  })
-  await eventually('the coordinate is stored', () => server.get('/v1/coordinate/node/outside'))
-  const settings = await server.get<object>('/v1/operator/autopilot/configuration')
-  await server.put('/v1/operator/autopilot/configuration', { ...settings, MinQuorum: 3 })
-  await server.put('/v1/catalog/register', {
-    Node: 'outside',
-    Address: '10.0.0.9',
-    Check: { Name: 'node check' },
-  })
-}
-
-async function writeKeys(server: AgentProcess): Promise<void> {
-  await server.put('/v1/kv/plain?flags=42', 'value')
-  await server.put('/v1/kv/%F0%9F%98%80/empty')
-  // Larger than an entry of the log.
-  await server.put('/v1/kv/large', 'l'.repeat(512 * 1024))
-  await server.put('/v1/kv/once?cas=0', '1')
-  await server.put('/v1/kv/once?cas=0', '2')
-  await server.put('/v1/kv/gone', 'x')
-  await server.api.request('DELETE', '/v1/kv/gone')
-  // So many at once leave one trace for the whole prefix.
-  for (let start = 0; start < 2_112; start += 64) {
-    const sets = Array.from({ length: 64 }, (_, at) => ({
-      KV: { Verb: 'set', Key: `many/${start + at}`, Value: '' },
-    }))
-    await server.put('/v1/txn', sets)
-  }
-  await server.api.request('DELETE', '/v1/kv/many/', { query: 'recurse' })
-}
-
-async function writeLocks(server: AgentProcess): Promise<void> {
-  const holder = await session(server, { Name: 'holder', TTL: '24h', Behavior: 'release' })
-  await server.put(`/v1/kv/locked?acquire=${holder}`, 'mine')
-  await server.put(`/v1/kv/released?acquire=${holder}`, 'mine')
-  await server.put(`/v1/kv/released?release=${holder}`, 'free')
-  const brief = await session(server, { LockDelay: '1s' })
-  await server.put(`/v1/kv/brief?acquire=${brief}`, '1')
-  await server.put(`/v1/session/destroy/${brief}`)
-  await eventually('the lock delay is over', async () => {
-    const next = await session(server, { Behavior: 'delete' })
-    return (await server.put(`/v1/kv/brief?acquire=${next}`, '2')) === 'true'
-  })
-  const Service = { Service: 'db', Near: '_agent', Failover: { Datacenters: ['dc2'] }, Tags: ['primary'] }
-  await server.api.request('POST', '/v1/query', {
-    body: Buffer.from(JSON.stringify({ Name: 'find-db', Service, DNS: { TTL: '10s' } })),
-  })
-}
-
-/** It lasts only a minute, so it comes last. */
-async function writeLockDelay(server: AgentProcess): Promise<void> {
-  const long = await session(server, { LockDelay: '60s' })
-  await server.put(`/v1/kv/delayed?acquire=${long}`, '1')
-  await server.put(`/v1/session/destroy/${long}`)
-}
-
-async function writeAccess(server: AgentProcess): Promise<void> {
-  const Rules = 'key_prefix "app/" { policy = "write" }'
-  await server.put('/v1/acl/policy', { Name: 'app', Description: 'd', Rules, Datacenters: ['dc1'] })
-  await server.put('/v1/acl/role', {
-    Name: 'apps',
-    Policies: [{ Name: 'app' }],
-    ServiceIdentities: [{ ServiceName: 'web' }],
-    NodeIdentities: [{ NodeName: 'outside', Datacenter: 'dc1' }],
-  })
-  const SecretID = '22222222-3333-4444-5555-666666666666'
-  await server.put('/v1/acl/token', { SecretID, Description: 'of an app', Roles: [{ Name: 'apps' }] })
-  await server.put('/v1/acl/token', { Local: true, Policies: [{ Name: 'app' }], ExpirationTTL: '24h' })
-  const { publicKey } = generateKeyPairSync('ec', {
-    namedCurve: 'P-256',
-    publicKeyEncoding: { type: 'spki', format: 'pem' },
-    privateKeyEncoding: { type: 'pkcs8', format: 'pem' },
-  })
-  const Config = { JWTValidationPubKeys: [publicKey], ClaimMappings: { project: 'project' } }
-  await server.put('/v1/acl/auth-method', { Name: 'ci', Type: 'jwt', Config })
-  const rule = { AuthMethod: 'ci', BindType: 'role', BindName: 'apps', Selector: 'value.project == "7"' }
-  await server.put('/v1/acl/binding-rule', rule)
-  await server.put('/v1/acl/policy', { Name: 'gone', Rules })
-  const { ID } = await server.get<{ ID: string }>('/v1/acl/policy/name/gone')
-  await server.api.request('DELETE', `/v1/acl/policy/${ID}`)
-}
-
-async function writeVersions(server: AgentProcess): Promise<void> {
-  await eventually('keys have versions', async () => {
-    await server.put('/v1/kv/versioned', 'old')
-    await server.put('/v1/kv/versioned', 'new')
-    return (await server.get<unknown[]>('/v1/kv/versioned?history')).length > 1
-  })
 }
 
 /** Records keep what an agent of Consul sent, such as an empty list of tags. */
@@ -254,7 +125,8 @@ async function fill(server: AgentProcess): Promise<void> {
   const flags = [`-retry-join=${server.host}`, ...accessFlags]
   await writeLevel6(server, agent('127.0.44.10', `client-of-${server.name}`, flags))
   await writeLevel7(server)
-  if (hasLevel10) await writeLevel10(server)
+  await writeLevel10(server)
+  if (hasLevel11) await writeLevel11(server)
   await writeLockDelay(server)
 }
 
@@ -324,12 +196,14 @@ const checks = {
 }
 
 async function recordClient(): Promise<void> {
+  const server = agent('127.0.44.17', 'of-client', ['-server', '-bootstrap-expect=1'])
   const client = agent('127.0.44.3', 'client', [
+    `-retry-join=${server.host}`,
     '-enable-local-script-checks',
     '-enable-script-checks',
     '-hcl=docker { register = true }',
   ])
-  await startAndCrashContainer(client, './engine.sock')
+  await startAndCrashContainer(client, server, './engine.sock')
   await client.put('/v1/agent/service/register', {
     ID: 'web-1',
     Name: 'web',
@@ -440,7 +314,7 @@ async function recordPeerings(): Promise<void> {
   const all = [acceptor, dialer, client]
   for (const each of all) await each.start()
   writeJson('unused-token.json', { PeeringToken: await writePeerings({ acceptor, dialer }) })
-  if (hasLevel10) await writePeeredLevel10(dialer)
+  await writePeeredLevel10(dialer)
   writeJson('importing-host.json', await sharedNameAnswers(client))
   for (const server of [acceptor, dialer]) {
     writeJson(`${server.name}.json`, await peeredAnswers({ acceptor, dialer }, server))
@@ -460,9 +334,38 @@ async function recordPorts(): Promise<void> {
   pack('ports')
 }
 
+async function recordYielding(): Promise<void> {
+  const founder = agent('127.0.44.14', 'yielding', ['-server', '-bootstrap-expect=1'])
+  const others = [15, 16].map((at) =>
+    agent(`127.0.44.${at}`, `voter-${at}`, ['-server', `-retry-join=${founder.host}`]),
+  )
+  await wipeFounder(founder, others)
+  await Promise.all([founder, ...others].map((server) => server.kill()))
+  pack('yielding')
+}
+
+async function recordSecured(): Promise<void> {
+  await claimSecuredNet()
+  const clusterKey = newClusterKey()
+  writeFileSync('cluster.key', clusterKey)
+  const flags = ['-server', '-bootstrap-expect=1', '-cluster-key-file=cluster.key']
+  const server = agent(`${securedNet}.1`, 'secured', flags)
+  const applicationToken = await writeSecured(server, (at, name, invitation) => {
+    writeFileSync(`${name}.invite`, invitation)
+    return agent(`${securedNet}.${at}`, name, [`-invite-file=${name}.invite`])
+  })
+  const secrets: Secrets = { clusterKey, operatorToken: operatorToken(server), applicationToken }
+  writeJson('secured.json', secrets)
+  await save(server, 'secured', `token=${secrets.operatorToken}`)
+  await Promise.all(agents.map((each) => each.kill()))
+  for (const name of ['secured', 'enrolled', 'stolen']) pack(name)
+}
+
 // The log in this folder comes from `record-log.ts`.
 mkdirSync(target, { recursive: true })
 try {
+  if (hasLevel11) await recordSecured()
+  await recordYielding()
   await recordPeerings()
   await recordPorts()
   await recordNamespaces()

@@ -13,8 +13,14 @@ import type { Entry } from '../../src/raft/core/types.ts'
 import type { AgentProcess } from '../support/agent-process.ts'
 import { newStore } from '../support/new-store.ts'
 
-/** The folders with data directories. The servers of `0.11.0-level-9` were held at that format level. */
-const releases = [...Array.from({ length: 10 }, (_, at) => `0.${at + 1}.0`), '0.11.0-level-9', '0.11.0']
+/** The folders with data directories. The servers of `VERSION-level-N` were held at that format level. */
+const releases = [
+  ...Array.from({ length: 10 }, (_, at) => `0.${at + 1}.0`),
+  '0.11.0-level-9',
+  '0.11.0',
+  '0.12.0-level-10',
+  '0.12.0',
+]
 
 export const releasesSince = (first: string): readonly string[] => releases.slice(releases.indexOf(first))
 

@@ -15,10 +15,11 @@ export type Release =
   | '0.9.0'
   | '0.10.0'
   | '0.11.0'
+  | '0.12.0'
 
 /** The only release that runs beside this one. */
-export const lastRelease: Release = '0.11.0'
-export const lastReleaseLevel = 10
+export const lastRelease: Release = '0.12.0'
+export const lastReleaseLevel = 11
 
 const root = join(import.meta.dirname, '../..')
 
