@@ -11,7 +11,7 @@ export const exclusions: Readonly<Record<string, readonly string[]>> = {
   'Only agents, commands and the web UI call it, as a part of other work': [
     ...internal(
       'GET',
-      `raft/identity dns/resident/ consul-agents acl/rights acl/records/ acl/usage/ acl/suggest/ acl/denials/local
+      `dns/resident/ consul-agents acl/rights acl/records/ acl/usage/ acl/suggest/ acl/denials/local
       namespace query/ search cache/stream consumers/ config-changes ui/gateway-intentions/
       mesh/defaults/ mesh/upstreams/ mesh/virtual-ip/ mesh/gateways mesh/services`,
     ),

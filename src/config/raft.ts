@@ -29,7 +29,7 @@ export const raftSettings = {
       // Ignoring the value would raise the level, which cannot be undone.
       if (level < floorLevel)
         problems.push(
-          `${key} cannot be ${level}: this release needs level ${floorLevel}. Remove the setting on 0.11.0, reload each ` +
+          `${key} cannot be ${level}: this release needs level ${floorLevel}. Remove the setting on 0.12.0, reload each ` +
             `server, and upgrade when 'proconsul info' shows format_level = ${floorLevel}`,
         )
       return level

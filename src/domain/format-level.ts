@@ -5,10 +5,11 @@
  */
 export const firstLevel = 1
 /** This release reads every level, but writes only from this one on. A leader first raises older data to it. */
-export const floorLevel = 10
+export const floorLevel = 11
 /**
- * What this release adds. Until a cluster has this level, its servers may run 0.11.0, or return to it. Every use of
- * this name can be deleted when the floor rises. "Level 11" in src/state/FORMATS.md lists what else serves only that.
+ * What this release adds. Until a cluster has this level, its servers may run the last release, or return to it.
+ * Use this name only for code that serves that upgrade, so that the next release can delete every use. A rule that
+ * decides what a log entry or a snapshot means belongs in src/state/rule-levels.ts instead, and stays for good.
  */
-export const level11 = 11
-export const newestLevel: number = level11
+export const level12 = 12
+export const newestLevel: number = level12

@@ -55,8 +55,6 @@ export type RaftEvent =
 
 /** For `/v1/status/*` and `/v1/operator/raft/configuration`. */
 export interface RaftView {
-  /** Unique to each start of this server. */
-  readonly process: string
   /** `host:port`, or empty if unknown. */
   readonly leaderAddress: string
   readonly index: number
@@ -70,12 +68,4 @@ export interface RaftView {
     /** The highest index known to be stored there, or undefined if this server does not know it. */
     readonly lastIndex: number | undefined
   }[]
-}
-
-/** The body of `/v1/internal/raft/identity`. */
-export interface ServerIdentity {
-  /** Empty until the server has a cluster. */
-  readonly Cluster: string
-  readonly Process: string
-  readonly HasLeader: boolean
 }

@@ -70,7 +70,7 @@ export interface ApiRequest {
 export interface Peer {
   /** The peer's IP address; empty if it is unknown. */
   readonly address: string
-  /** The name that the peer has given. Agents of Consul and of 0.11.0 give none. */
+  /** The name that the peer has given. Consul's agents give none. */
   readonly node?: string | undefined
   /** The peer is a Consul agent. */
   readonly isLegacy: boolean

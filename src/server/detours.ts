@@ -6,7 +6,6 @@ import { apiCall } from '../ports/request.ts'
 import type { Clock } from '../base/clock.ts'
 import type { Condition } from '../domain/condition.ts'
 import { failure } from '../base/failure.ts'
-import { level11 } from '../domain/format-level.ts'
 import type { Stop } from '../base/stop.ts'
 import { withTimeout } from '../base/timeout.ts'
 import type { AgentLink } from '../agent/link/index.ts'
@@ -62,9 +61,7 @@ export class Detours {
 
   /** Like `find`, but changes no path. A later `find` shares a search that is still running. */
   ask(datacenter: string): Promise<ServerMember | undefined> {
-    const search = this.#searches.get(datacenter) ?? this.#search(datacenter)
-    this.#searches.set(datacenter, search)
-    return search
+    return this.#searches.getOrInsertComputed(datacenter, () => this.#search(datacenter))
   }
 
   /** This neighbour has failed, so the next request looks for a path again. */
@@ -90,10 +87,9 @@ export class Detours {
     for (const [datacenter, { neighbour }] of this.#detours) this.forget(datacenter, neighbour)
   }
 
-  /** A server of 0.11.0 ignores the header, and might carry out the request in this datacenter. */
   #neighbours(): readonly ServerMember[] {
     const { servers, nodeName } = this.#parts
-    return servers().filter(({ node, formatLevel }) => node !== nodeName && formatLevel >= level11)
+    return servers().filter(({ node }) => node !== nodeName)
   }
 
   async #search(datacenter: string): Promise<ServerMember | undefined> {

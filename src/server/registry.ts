@@ -352,7 +352,6 @@ export class ServerRegistry implements Registry {
     const replicas = this.#raft.replicas()
     const leading = configuration.servers.find(({ id }) => id === leader)
     return {
-      process: agreement.peers?.process ?? '',
       leaderAddress: leading ? servers.addressOf(leading.id, leading.address) : '',
       index: commit,
       servers: configuration.servers.map(({ id, address, voter }) => ({

@@ -37,4 +37,9 @@ export const ruleLevels = {
 
   /** A new virtual IP is a hash of its name. */
   transparentProxies: 10,
+
+  /** The version of a deleted key records whether the key had a session or an expiry. */
+  keyHolders: 11,
+  /** The history records when the trouble of a service or a node began. */
+  incidents: 11,
 } as const

@@ -1,9 +1,9 @@
 import { newestLevel } from '../domain/format-level.ts'
-import { level11 } from '../domain/format-level.ts'
 import { invariant } from '../base/invariant.ts'
 import type { Author } from './author.ts'
 import { Changes } from './changes.ts'
 import { applyCommand } from './commands/apply.ts'
+import { ruleLevels } from './rule-levels.ts'
 import { instancesTopic } from './topics.ts'
 import type { Command, CommandResult, RegisterCommand, SetMetadataCommand } from './commands/command.ts'
 import { StateQueries } from './queries.ts'
@@ -62,7 +62,7 @@ export class StateStore extends StateQueries implements StateReader {
     tables.kv.sweep()
     tables.kv.versions.writtenAt = writtenAt
     tables.kv.versions.author = author
-    tables.kv.versions.notesHolders = tables.formatLevel >= level11
+    tables.kv.versions.notesHolders = tables.formatLevel >= ruleLevels.keyHolders
     return index
   }
 

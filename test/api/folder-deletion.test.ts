@@ -1,11 +1,11 @@
-import { expect, test, vi } from 'vitest'
-import { floorLevel, level11 } from '../../src/domain/format-level.ts'
+import { expect, test } from 'vitest'
+import { floorLevel } from '../../src/domain/format-level.ts'
+import { ruleLevels } from '../../src/state/rule-levels.ts'
 import { ask, registryWorld } from '../support/api-world.ts'
 import { newStore } from '../support/new-store.ts'
 
-function worldAt(level: number): ReturnType<typeof registryWorld> {
-  const world = registryWorld()
-  world.registry.apply({ type: 'raise-format-level', level })
+function worldAt(level: number = floorLevel): ReturnType<typeof registryWorld> {
+  const world = registryWorld({ level })
   world.registry.apply({ type: 'limit-key-versions', limits: { perKey: 3, bytes: 1_000_000 } })
   return world
 }
@@ -16,18 +16,17 @@ test.each<[string, boolean]>([
   ['DELETE /v1/kv/shop/b', true],
   ['PUT /v1/kv/shopping', true],
 ])('after %s, a deletion with the index of the listing answers %s', async (line, isDeleted) => {
-  for (const { api } of [floorLevel, level11].map(worldAt)) {
-    for (const key of ['shop/a', 'shop/b']) await ask(api, `PUT /v1/kv/${key}`)
-    const index = (await ask(api, 'GET /v1/kv/shop/?keys')).headers['X-Consul-Index']
-    await ask(api, line)
-    expect((await ask(api, `DELETE /v1/kv/shop/?recurse&cas=${index}`)).json).toBe(isDeleted)
-    expect((await ask(api, 'GET /v1/kv/shop/a')).status).toBe(isDeleted ? 404 : 200)
-  }
+  const { api } = worldAt()
+  for (const key of ['shop/a', 'shop/b']) await ask(api, `PUT /v1/kv/${key}`)
+  const index = (await ask(api, 'GET /v1/kv/shop/?keys')).headers['X-Consul-Index']
+  await ask(api, line)
+  expect((await ask(api, `DELETE /v1/kv/shop/?recurse&cas=${index}`)).json).toBe(isDeleted)
+  expect((await ask(api, 'GET /v1/kv/shop/a')).status).toBe(isDeleted ? 404 : 200)
 })
 
 test.each([
-  [level11, [true, false]],
-  [floorLevel, [undefined, undefined]],
+  [ruleLevels.keyHolders, [true, false]],
+  [ruleLevels.keyHolders - 1, [undefined, undefined]],
 ])('at level %i, deletions say whether their keys were held: %j', async (level, held) => {
   const { api, registry } = worldAt(level)
   for (const line of ['PUT /v1/kv/a/lease?expire=1m', 'PUT /v1/kv/a/plain', 'DELETE /v1/kv/a/?recurse'])
@@ -41,13 +40,4 @@ test.each([
   for (const chunk of registry.state.snapshot()) restoring.add(chunk)
   restoring.finish(registry.state.applied)
   expect(['a/lease', 'a/plain'].map((key) => store.kvVersions(key).run().value[0]?.wasHeld)).toEqual(held)
-})
-
-test('below level 11, the log has no condition, which servers of 0.11.0 would ignore', async () => {
-  const { api, registry } = worldAt(floorLevel)
-  const write = vi.spyOn(registry, 'write')
-  await ask(api, 'DELETE /v1/kv/shop/?recurse&cas=1')
-  expect(write.mock.calls.map(([command]) => command)).toEqual([
-    { type: 'kv-delete', key: 'shop/', recurse: true },
-  ])
 })

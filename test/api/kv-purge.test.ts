@@ -1,7 +1,6 @@
 /** A secret that was overwritten or deleted is hidden from readers, and a purge erases it. */
 import { expect, test } from 'vitest'
 import { Cancellation } from '../../src/base/cancellation.ts'
-import { level11 } from '../../src/domain/format-level.ts'
 import { aclWorld, management } from '../support/acl-world.ts'
 
 /** Long enough for the server to keep an encoded answer that contains it. */
@@ -77,7 +76,7 @@ test.each([
   expect((await world.ask('GET /v1/kv-changes/')).json).toMatchObject([{ Keys: [{ Key: 'apple' }] }])
 })
 
-test('a purge needs key:write on all that it erases, a name, and format level 11', async () => {
+test('a purge needs key:write on all that it erases, and a name', async () => {
   const { world, token, isInBackup } = await worldWithSecrets()
   const [reader, writer] = [await token('reader', 'read'), await token('writer', 'write')]
   for (const [target, caller, status] of [
@@ -91,7 +90,6 @@ test('a purge needs key:write on all that it erases, a name, and format level 11
       status,
     ])
   expect(isInBackup()).toBe(true)
-  expect(world.registry.state.schema.levelOf('kv-purge')).toBe(level11)
 })
 
 test('a purge of one key keeps the versions of keys that begin with its name', async () => {

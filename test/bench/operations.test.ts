@@ -77,7 +77,7 @@ test('only a row about one item must not grow', () => {
 
 test('only an earlier release may lack an operation', () => {
   const failsIn = (product: string): boolean => hasFailed(result('', { [product]: [1, 'failed'] }))
-  expect(['proconsul', 'consul', '0.11.0'].map(failsIn)).toEqual([true, true, false])
+  expect(['proconsul', 'consul', '0.12.0'].map(failsIn)).toEqual([true, true, false])
 })
 
 test('the short table has the rows that miss the aim, the worst first', () => {

@@ -47,26 +47,6 @@ test('a folder that has grown is counted again, and its page leads to an undo wi
   expect(await page.getByText('may have belonged to a lock').count()).toBe(0)
 })
 
-test('where a leader of 0.11.0 refuses the condition, the page itself notices a folder that has grown', async () => {
-  await agent.put('/v1/kv/old/a', '1')
-  await open('kv/old/')
-  await page.route(/v1\/kv\/old\/.*cas=/, (route) =>
-    route.fulfill({
-      status: 400,
-      headers: { 'X-Proconsul-Error': 'api.bad-request' },
-      body: 'Conflicting flags: cas=5&recurse=',
-    }),
-  )
-  await button('Delete folder').click()
-  await dialog('1 key in it')
-  await agent.put('/v1/kv/old/b', '1')
-  await confirm()
-  await dialog('2 keys in it')
-  await confirm()
-  await page.waitForURL(/ui\/kv\/?(\?|$)/)
-  await expect(agent.get('/v1/kv/old/?keys')).rejects.toThrow('404')
-})
-
 test('the forms of a namespace overwrite nothing that they did not show', async () => {
   const limited = { Name: 'dev', Description: 'theirs', MaxBytes: 2 ** 21 }
   await open('namespaces')

@@ -196,12 +196,6 @@ test('a prefix without a slash gets a warning, and a token whose file fails is d
   expect(stderr).toMatch(/^Warning: "flags" does not end in \/.*\nError writing/)
 })
 
-test('denials does not pass on the advice of an old server to turn on trial mode', async () => {
-  const { ask } = world
-  world.ask = (line, ...rest) => ask(line.replace('/denials', '/suggest/a'), ...rest)
-  expect(await acl('denials')).toMatchObject({ code: 1, stderr: expect.stringContaining('upgrade it') })
-})
-
 test('denials prints each row with the command that repairs it', async () => {
   const secret = await secretFor('shop')
   await world.ask('GET /v1/kv/flags/beta', '', secret)

@@ -123,19 +123,6 @@ const agent = new RecordedAgent({
     200,
     { Allow: true, Policy: 'shop', Rule: 'key_prefix "shop/" { policy = "write" }' },
   ],
-  'GET /v1/internal/acl/denials': [
-    200,
-    [
-      { AccessorID: accessor, Resource: 'key', Access: 'write', Segment: 'shop/a', Count: 12 },
-      {
-        AccessorID: '00000000-0000-0000-0000-000000000002',
-        Resource: 'operator',
-        Access: 'read',
-        Segment: '',
-        Count: 1,
-      },
-    ],
-  ],
   [`GET /v1/internal/acl/suggest/${accessor}`]: [200, { Rules: 'key "a" {\n  policy = "read"\n}\n' }],
 })
 beforeAll(() => agent.start())
@@ -422,16 +409,6 @@ test('explain names the rule that decides', async () => {
     'key:write on "shop/a:b" is allowed by this rule of the policy shop:\n  key_prefix "shop/" { policy = "write" }\n',
   )
   expect(sent()).toEqual({ Resource: 'key', Segment: 'shop/a:b', Access: 'write' })
-})
-
-test('denials shows the shorter rows of a server of 0.11.0', async () => {
-  expect((await run('acl', 'denials')).stdout).toBe(
-    [
-      'Last  Count  Token      Host  Result           Missing',
-      '      12     4be56c77         allowed (trial)  key:write "shop/a"',
-      '      1      anonymous        allowed (trial)  operator:read\n',
-    ].join('\n'),
-  )
 })
 
 test('suggest prints a policy that can be saved as it is', async () => {

@@ -80,22 +80,12 @@ test.each(['interval-not-announced', 'interval-without-offer'])(
   },
 )
 
-/** 0.11.0 has no purge, and on some routes sends traffic to an instance with weight 0. */
-function forLastRelease(step: Step): Step {
-  const { operation } = step
-  if (operation.type === 'delete-key') return { ...step, operation: { ...operation, purges: false } }
-  if (operation.type !== 'override' || operation.parts?.weight !== 0) return step
-  return { ...step, operation: { ...operation, parts: { weight: 3 } } }
-}
-
 /** Resolves with the intervals that were used. With access control, the model's `acl.token_ttl` of a second allows no offer. */
 async function expectAgreement(seed: number, oldAgents: readonly string[]): Promise<number[]> {
   const confirmations = new Confirmations()
   const onTrace = confirmations.note.bind(confirmations)
   const runner = Object.assign(new SimulatedRunner(registry, bundles), { oldAgents, onTrace })
-  const drawn = registry.planOf(seed, false)
-  const steps = oldAgents.length > 0 ? drawn.steps.map(forLastRelease) : drawn.steps
-  const plan = { ...drawn, steps, hasBusyServers: true }
+  const plan = { ...registry.planOf(seed, false), hasBusyServers: true }
   const { differences, isComplete } = await runner.run(plan, 30_000)
   expect(differences.map(describeDifference)).toEqual([])
   expect(isComplete).toBe(true)

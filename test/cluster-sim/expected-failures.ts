@@ -12,17 +12,7 @@ export interface Fault {
   matches(failure: Failure): boolean
 }
 
-export const expectedFailures: Readonly<Record<string, Fault>> = {
-  'lone-client-takes-other-cluster': {
-    fault:
-      'A client agent that gets the address of a dead member of another cluster joins its gossip, and asks its servers',
-    issue: 172,
-    fixedIn: 'agents',
-    endsRun: true,
-    matches: (failure) =>
-      failure.breaks(['listed', 'fresh']) && failure.follows('reuse-address', { onSameHost: true }),
-  },
-}
+export const expectedFailures: Readonly<Record<string, Fault>> = {}
 
 export function expectedFailureOf(failure: Failure, faults = expectedFailures): string | undefined {
   const { agents, servers } = failure.violation.onLastRelease

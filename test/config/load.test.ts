@@ -234,7 +234,7 @@ describe('flags', () => {
       '-rejoin -log-level=ERR -log-json -pid-file=/p',
       { rejoinAfterLeave: true, logLevel: 'error', logJson: true, pidFile: '/p' },
     ],
-    ['-raft-multiplier=5 -disable-host-node-id -format-level=10', { raftMultiplier: 5, formatLevel: 10 }],
+    ['-raft-multiplier=5 -disable-host-node-id -format-level=11', { raftMultiplier: 5, formatLevel: 11 }],
   ])('%s is honoured', (line, expected) => {
     const { config, problems, warnings } = load(`${client} ${line}`)
     expect({ problems, warnings }).toEqual({ problems: [], warnings: [] })
@@ -358,9 +358,9 @@ describe('problems', () => {
     [`${client} -advertise=0.0.0.0`, ['Advertise address cannot be 0.0.0.0, :: or [::]']],
     [`${client} -format-level=99`, [`format_level cannot be 99. Must be at most ${newestLevel}`]],
     [
-      `${client} -format-level=9`,
+      `${client} -format-level=10`,
       [
-        "format_level cannot be 9: this release needs level 10. Remove the setting on 0.11.0, reload each server, and upgrade when 'proconsul info' shows format_level = 10",
+        "format_level cannot be 10: this release needs level 11. Remove the setting on 0.12.0, reload each server, and upgrade when 'proconsul info' shows format_level = 11",
       ],
     ],
     [`${client} -raft-multiplier=11`, ['performance.raft_multiplier cannot be 11. Must be between 1 and 10']],

@@ -1,4 +1,4 @@
-/** Clusters whose data is below the floor: one of 0.5.0, and one of the last release that is held at level 9. */
+/** Clusters whose data is below the floor: one of 0.5.0, and one of the last release that is held at level 10. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -75,7 +75,7 @@ test('a cluster of 0.5.0 starts all at once without a lost server, and survives 
   await expectWorks(first, 'without it')
   expect(await levelOf(first)).toBeGreaterThanOrEqual(floorLevel)
   await eventually('the old client agent is named', () =>
-    /older than 0\.11\.0 .* upgrade client\b/.test(first.output),
+    /older than 0\.12\.0 .* upgrade client\b/.test(first.output),
   )
 
   expect(await failedStart(lost, oldRelease('0.5.0'))).toContain('update this server')
@@ -88,22 +88,22 @@ test('a cluster of 0.5.0 starts all at once without a lost server, and survives 
   await expectWorks(client, 'with all')
 })
 
-test('a server is not upgraded while its cluster is held at level 9, and 0.11.0 still opens its data', async () => {
-  const { cluster, servers, client, configure } = await start('0.11.0', 'format_level = 9')
+test('a server is not upgraded while its cluster is held at level 10, and 0.12.0 still opens its data', async () => {
+  const { cluster, servers, client, configure } = await start('0.12.0', 'format_level = 10')
   const [first, second] = servers
   await first.kill('SIGTERM')
-  expect(await failedStart(first, proconsul)).toContain('format_level cannot be 9')
+  expect(await failedStart(first, proconsul)).toContain('format_level cannot be 10')
   configure(first, '')
   const refusal =
-    /the server server-[23] runs 0\.11\.0 with format level 9, .* Run 0\.11\.0 without format_level/
+    /the server server-[23] runs 0\.12\.0 with format level 10, .* Run 0\.12\.0 without format_level/
   expect(await failedStart(first, proconsul)).toMatch(refusal)
   const empty = cluster.server(4, 'empty', { hosts: [second.host] })
   expect(await failedStart(empty, proconsul)).toMatch(refusal)
 
-  first.program = oldRelease('0.11.0')
+  first.program = oldRelease('0.12.0')
   await first.start()
   await expectWorks(first, 'back')
-  expect(await Promise.all(servers.map(levelOf))).toEqual([9, 9, 9])
+  expect(await Promise.all(servers.map(levelOf))).toEqual([10, 10, 10])
 
   await client.put('/v1/agent/force-leave/empty?prune')
   for (const server of servers) {

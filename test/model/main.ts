@@ -6,7 +6,7 @@
  *     --simulated       on simulated agents: faster and repeatable, but without mesh, datacenters and threads
  *     --acl             with access control
  *     --threads         servers have threads for HTTP, and are read over HTTPS
- *     --release=0.11.0  run that release instead of the sources
+ *     --release=0.12.0  run that release instead of the sources
  *     --patience=30     seconds for which a reader may disagree once things are quiet
  *     --keep-going      report every difference, and shrink none
  *     --replay=FILE     run the plan that a failed run has saved

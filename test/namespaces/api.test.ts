@@ -1,5 +1,4 @@
 import { expect, test, vi } from 'vitest'
-import { floorLevel, level11 } from '../../src/domain/format-level.ts'
 import { namespaceJson } from '../../src/namespaces/api/json.ts'
 import { namespaceTable } from '../../src/state/namespaces/table.ts'
 import { ask, registryWorld } from '../support/api-world.ts'
@@ -40,26 +39,19 @@ test('an update clears the fields that it omits, apart from the limit', async ()
   })
 })
 
-test.each([floorLevel, level11])(
-  'at level %i, a write with cas replaces only the version that it names',
-  async (level) => {
-    const { api, registry } = registryWorld()
-    registry.apply({ type: 'raise-format-level', level })
-    const write = vi.spyOn(registry, 'write')
-    const put = (target: string, Description: string) =>
-      ask(api, `PUT /v1/namespace${target}`, { body: { Name: 'dev', Description } })
-    const { ModifyIndex } = (await put('?cas=0', 'first')).json as { ModifyIndex: number }
-    const conflict = { status: 409, text: expect.stringContaining('created or changed by somebody else') }
-    expect(await put('?cas=0', 'again')).toMatchObject(conflict)
-    expect((await put(`/dev?cas=${ModifyIndex}`, 'second')).status).toBe(200)
-    expect(await put(`/dev?cas=${ModifyIndex}`, 'late')).toMatchObject(conflict)
-    expect((await ask(api, 'GET /v1/namespace/dev')).json).toMatchObject({ Description: 'second' })
-    expect(await ask(api, 'PUT /v1/namespace?cas=0', { body: { Name: 'default' } })).toMatchObject(conflict)
-    expect((await ask(api, 'PUT /v1/namespace/default?cas=1', { body: {} })).status).toBe(200)
-    // Servers of 0.11.0 would ignore it in the log, and apply what the others refuse.
-    expect(write.mock.calls.some(([command]) => 'cas' in command)).toBe(level === level11)
-  },
-)
+test('a write with cas replaces only the version that it names', async () => {
+  const { api } = registryWorld()
+  const put = (target: string, Description: string) =>
+    ask(api, `PUT /v1/namespace${target}`, { body: { Name: 'dev', Description } })
+  const { ModifyIndex } = (await put('?cas=0', 'first')).json as { ModifyIndex: number }
+  const conflict = { status: 409, text: expect.stringContaining('created or changed by somebody else') }
+  expect(await put('?cas=0', 'again')).toMatchObject(conflict)
+  expect((await put(`/dev?cas=${ModifyIndex}`, 'second')).status).toBe(200)
+  expect(await put(`/dev?cas=${ModifyIndex}`, 'late')).toMatchObject(conflict)
+  expect((await ask(api, 'GET /v1/namespace/dev')).json).toMatchObject({ Description: 'second' })
+  expect(await ask(api, 'PUT /v1/namespace?cas=0', { body: { Name: 'default' } })).toMatchObject(conflict)
+  expect((await ask(api, 'PUT /v1/namespace/default?cas=1', { body: {} })).status).toBe(200)
+})
 
 test.each<[string, object, number, string]>([
   ['PUT /v1/namespace?cas=new', { Name: 'a' }, 400, 'invalid cas "new"'],

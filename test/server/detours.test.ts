@@ -186,12 +186,6 @@ test.each([
   expect(paths).not.toContain('b>c')
 })
 
-test('a neighbour of 0.11.0 is not asked, because it would answer for its own datacenter', async () => {
-  members = members.map((member) => ({ ...member, formatLevel: 10 }))
-  faults['a>west'] = 'refuses'
-  expect(await send()).toBe(unreachable)
-})
-
 test('a write that a server without a leader still holds takes no detour', async () => {
   aliveInWest.push({ address: 'west-2' })
   await send()

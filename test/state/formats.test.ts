@@ -99,6 +99,7 @@ test('the levels of the rules for old data never change', () => {
     8: ['registeredLabels'].map((name) => [name, 8]),
     9: ['agentNodes'].map((name) => [name, 9]),
     10: ['transparentProxies'].map((name) => [name, 10]),
+    11: ['keyHolders', 'incidents'].map((name) => [name, 11]),
   })
 })
 

@@ -223,6 +223,6 @@ export class LocalRegistry implements Registry {
       voter: true,
       lastIndex: this.index,
     }
-    return { process: 'local', leaderAddress: server.address, index: 3, servers: [server] }
+    return { leaderAddress: server.address, index: 3, servers: [server] }
   }
 }

@@ -101,7 +101,7 @@ function DenialList({
       <small>
         {since && say('denialsBegin', { time: dateOf(new Date(since)) })}{' '}
         {dropped > 0 && say('denialsDropped', { count: dropped })}{' '}
-        {rows.some(({ Hidden, Hosts }) => Hidden || Hosts?.includes(hidden)) && say('denialsHidden')}
+        {rows.some(({ Hidden, Hosts }) => Hidden || Hosts.includes(hidden)) && say('denialsHidden')}
       </small>
     </div>
   )
@@ -110,8 +110,7 @@ function DenialList({
 const results = { refused: 'deniedRefused', empty: 'deniedEmpty', trial: 'deniedOnTrial' } as const
 
 function Row({ row, isOfToken }: { row: Denial; isOfToken: boolean | undefined }): ComponentChildren {
-  // A server of 0.11.0 lists only those of trial mode, without hosts or times.
-  const { AccessorID, Namespace, Result = 'trial', Count, Hosts = [], LastSeen, Command } = row
+  const { AccessorID, Namespace, Result, Count, Hosts, LastSeen, Command } = row
   const isStored = /^[\da-f-]{36}$/.test(AccessorID)
   return (
     <li>
@@ -125,9 +124,7 @@ function Row({ row, isOfToken }: { row: Denial; isOfToken: boolean | undefined }
         {!isStored && row.Resource && <span>{tokenName(row)}</span>}
         {Hosts.length > 0 && <span>{sentence('deniedOn', { hosts: list(Hosts.map(nameOrHidden)) })}</span>}
         <span>{say('deniedTimes', { count: Count })}</span>
-        {LastSeen && (
-          <span>{say('deniedLast', { time: lengthOf(clusterNow() - Date.parse(LastSeen)) })}</span>
-        )}
+        <span>{say('deniedLast', { time: lengthOf(clusterNow() - Date.parse(LastSeen)) })}</span>
       </p>
       {Command && (
         <div>
@@ -139,8 +136,8 @@ function Row({ row, isOfToken }: { row: Denial; isOfToken: boolean | undefined }
   )
 }
 
-const minutesOf = ({ LastSeen = '' }: Denial): number =>
-  Math.max(0, Math.floor((clusterNow() - Date.parse(LastSeen)) / 60_000)) || 0
+const minutesOf = ({ LastSeen }: Denial): number =>
+  Math.max(0, Math.floor((clusterNow() - Date.parse(LastSeen)) / 60_000))
 
 const keyOf = (row: Denial): string =>
   JSON.stringify([

@@ -138,25 +138,10 @@ function partText(
   })
 }
 
-/** A leader of 0.11.0 does. A rollback must not wait for the upgrade, so only the present instances get the weight. */
-const refusesWithTag = (error: unknown): boolean => String(error).includes('unknown field "WithTag"')
-
-function withoutTag(change: OverrideChange): OverrideChange {
-  const { WithTag: _, ...others } = change
-  return others
-}
-
 export async function setOverrides(changes: readonly OverrideChange[]): Promise<void> {
   const scope = shownScope()
-  const put = (body: OverrideChange[]): Promise<unknown> =>
-    sendIn(scope, request('PUT /v1/catalog/override', { body }))
-  for (let at = 0; at < changes.length; at += changesMax) {
-    const batch = changes.slice(at, at + changesMax)
-    await put(batch).catch((error: unknown) => {
-      if (!refusesWithTag(error)) throw error
-      return put(batch.map(withoutTag))
-    })
-  }
+  for (let at = 0; at < changes.length; at += changesMax)
+    await sendIn(scope, request('PUT /v1/catalog/override', { body: changes.slice(at, at + changesMax) }))
 }
 
 /** Without a node, removes the override for all instances of the service. */

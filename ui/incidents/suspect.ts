@@ -37,7 +37,7 @@ export interface Suspect {
   explainedBy?: Suspect
 }
 
-/** Servers of 0.11.0 give no start. Then that of the outage is the earliest one known. */
+/** A failure that was stored below format level 11 has no start. Then that of the outage is the earliest one known. */
 export const startOf = ({ IncidentSince, StateSince, OutageSince = StateSince }: Timeline): number =>
   IncidentSince ? Date.parse(IncidentSince) : Math.min(Date.parse(StateSince), Date.parse(OutageSince))
 

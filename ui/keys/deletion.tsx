@@ -79,15 +79,8 @@ const keysIn = (scope: Scope, key: string): Promise<Rows<string>> =>
   readRows(scope, request('GET /v1/kv/{key}?keys', { path: { key }, query: { consistent: true } }))
 
 /** Resolves with false, and deletes nothing, if a key was written after the listing. */
-async function deleteListed(scope: Scope, key: string, { index }: Rows<string>): Promise<boolean> {
-  const remove = (cas?: number): Promise<boolean> =>
-    sendIn(scope, request('DELETE /v1/kv/{key}', { path: { key }, query: { recurse: true, cas } }))
-  return remove(index).catch(async (error: unknown) => {
-    // A leader of 0.11.0 refuses `cas` for a folder.
-    if (!(error instanceof Rejection && error.message.includes('Conflicting flags'))) throw error
-    return (await keysIn(scope, key)).index === index && remove()
-  })
-}
+const deleteListed = (scope: Scope, key: string, { index }: Rows<string>): Promise<boolean> =>
+  sendIn(scope, request('DELETE /v1/kv/{key}', { path: { key }, query: { recurse: true, cas: index } }))
 
 async function obstacleFor(scope: Scope, prefix: string, count: number): Promise<string | undefined> {
   const [entries, versions] = await Promise.all([

@@ -44,9 +44,7 @@ const body = model(
 )
 const writing = { body, returns: namespace, headers: warnings }
 const cas = {
-  'cas?': integer(
-    'Writes only if this is its `ModifyIndex`. With 0, only if it does not exist. A leader of the previous release ignores it.',
-  ),
+  'cas?': integer('Writes only if this is its `ModifyIndex`. With 0, only if it does not exist.'),
 }
 const conflict = { 409: '`cas` does not match.' }
 const parameters = { name: "The namespace's name." }

@@ -191,10 +191,10 @@ const denial = model('Denial', 'A permission that a token lacked.', {
   'Prefix?': flag('It was needed for all names that begin with `Segment`.'),
   'Hidden?': flag('The caller may not read the name, so `Segment` is `<hidden>`.'),
   'Altered?': flag('The name was cut after 256 bytes, or a secret was removed from it.'),
-  'Result?': choice(['refused', 'empty', 'trial'], 'What became of the requests. Trial mode allowed them.'),
+  Result: choice(['refused', 'empty', 'trial'], 'What became of the requests. Trial mode allowed them.'),
   Count: integer('How often.'),
-  'LastSeen?': time('The last time.'),
-  'Hosts?': texts('The last five agents that received them, or `<hidden>`.'),
+  LastSeen: time('The last time.'),
+  Hosts: texts('The last five agents that received them, or `<hidden>`.'),
   'Command?': 'The command that would grant the permission, quoted for a shell.',
 })
 

@@ -537,12 +537,12 @@
     /** Allows it to remove the namespaces that the snapshot lacks. */ readonly force?: boolean
   } & Pick<SharedParameters, 'dc'>; body: string | Uint8Array; response: undefined }
   /** Create a namespace */ 'PUT /v1/namespace': { path: Record<string, never>; query: {
-    /** Writes only if this is its `ModifyIndex`. With 0, only if it does not exist. A leader of the previous release ignores it. */ readonly cas?: number
+    /** Writes only if this is its `ModifyIndex`. With 0, only if it does not exist. */ readonly cas?: number
   } & Pick<SharedParameters, 'dc'>; body: NamespaceInput; response: Namespace }
   /** Update a namespace */ 'PUT /v1/namespace/{name}': { path: {
     /** The namespace's name. */ readonly name: string
   }; query: {
-    /** Writes only if this is its `ModifyIndex`. With 0, only if it does not exist. A leader of the previous release ignores it. */ readonly cas?: number
+    /** Writes only if this is its `ModifyIndex`. With 0, only if it does not exist. */ readonly cas?: number
   } & Pick<SharedParameters, 'dc'>; body: NamespaceInput; response: Namespace }
   /** Read a namespace */ 'GET /v1/namespace/{name}': { path: {
     /** The namespace's name. */ readonly name: string
@@ -3269,10 +3269,10 @@ export type SharedParameters = {
   /** It was needed for all names that begin with `Segment`. */ readonly Prefix?: boolean
   /** The caller may not read the name, so `Segment` is `<hidden>`. */ readonly Hidden?: boolean
   /** The name was cut after 256 bytes, or a secret was removed from it. */ readonly Altered?: boolean
-  /** What became of the requests. Trial mode allowed them. */ readonly Result?: 'refused' | 'empty' | 'trial'
+  /** What became of the requests. Trial mode allowed them. */ readonly Result: 'refused' | 'empty' | 'trial'
   /** How often. */ readonly Count: number
-  /** The last time. */ readonly LastSeen?: string
-  /** The last five agents that received them, or `<hidden>`. */ readonly Hosts?: readonly string[]
+  /** The last time. */ readonly LastSeen: string
+  /** The last five agents that received them, or `<hidden>`. */ readonly Hosts: readonly string[]
   /** The command that would grant the permission, quoted for a shell. */ readonly Command?: string
 }
 

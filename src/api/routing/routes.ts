@@ -213,14 +213,6 @@ export const registryRoutes: readonly Route<RegistryContext>[] = [
     get('/v1/internal/ui/nodes', internalUi.listNodes),
     get('/v1/internal/ui/node/', internalUi.readNode),
   ]),
-  get('/v1/internal/raft/identity', cluster.readIdentity, {
-    namespaces: 'shared',
-    exposes: ['/v1/status/leader'],
-    needsNoState: true,
-    isRateExempt: true,
-    scope: 'cluster',
-    permission: 'none',
-  }),
   get('/v1/internal/raft/timeline', cluster.readTimeline, {
     namespaces: 'shared',
     exposes: ['/v1/operator/raft/configuration'],

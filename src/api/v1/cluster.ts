@@ -1,4 +1,4 @@
-import type { RaftEvent, ServerIdentity } from '../../ports/operator.ts'
+import type { RaftEvent } from '../../ports/operator.ts'
 import { probeHeader, type ApiReply } from '../../ports/request.ts'
 import type { Call } from '../call.ts'
 import { refuseForeign } from '../reading/read-options.ts'
@@ -32,14 +32,6 @@ export function readRaftConfiguration(context: RegistryContext, call: Call): Api
     })),
     Index: index,
   })
-}
-
-/** Only in Proconsul: lets client agents tell clusters, and copies of a server, apart. */
-export function readIdentity({ registry }: RegistryContext, { request }: Call): ApiReply {
-  refuseForeign(request, registry.datacenter)
-  const { process, leaderAddress } = registry.raft()
-  const Cluster = registry.state.metadata('cluster-id') ?? ''
-  return jsonReply({ Cluster, Process: process, HasLeader: leaderAddress !== '' } satisfies ServerIdentity)
 }
 
 /** Only in Proconsul: this server's own view, available without a leader. */

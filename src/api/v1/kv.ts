@@ -1,5 +1,4 @@
 import { noteAllBelow } from '../../access/read-scopes.ts'
-import { level11 } from '../../domain/format-level.ts'
 import type { Permission } from '../../ports/access.ts'
 import type { ApiReply } from '../../ports/request.ts'
 import { failure } from '../../base/failure.ts'
@@ -181,31 +180,15 @@ export function deleteKv(context: RegistryContext, call: Call): Promise<ApiReply
     rights.require('key', 'write', key)
   }
   const cas = unsigned(query.first('cas'))
-  if (recurse && cas !== undefined) return deleteUnchanged(context, call, Number(cas))
-  const command: Command = {
-    type: 'kv-delete',
-    key,
-    recurse,
-    cas: cas === undefined ? undefined : Number(cas),
-  }
+  const index = cas === undefined ? undefined : Number(cas)
+  const command: Command =
+    recurse && index !== undefined
+      ? { type: 'kv-delete', key, recurse, cas: undefined, upTo: index }
+      : { type: 'kv-delete', key, recurse, cas: index }
   return write(context, request, command, rights.author)
 }
 
-/** Servers of 0.11.0 would ignore `upTo` in the log, so below level 11 the leader alone compares. */
-async function deleteUnchanged(context: RegistryContext, call: Call, upTo: number): Promise<ApiReply> {
-  const [{ registry }, { rest: key, rights, request }] = [context, call]
-  const command = { type: 'kv-delete', key, recurse: true, cas: undefined } as const
-  if (registry.state.formatLevel >= level11)
-    return write(context, request, { ...command, upTo }, rights.author)
-  await registry.readBarrier('consistent')
-  const isOvertaken = registry.state
-    .kvList(key)
-    .run()
-    .value.some(({ modifyIndex }) => modifyIndex > upTo)
-  return isOvertaken ? jsonReply(false) : write(context, request, command, rights.author)
-}
-
-/** Not a parameter of the deletion, which Consul and older servers would ignore, and then report success. */
+/** Not a parameter of the deletion, which Consul would ignore, and then report success. */
 export function purgeKv(
   context: RegistryContext,
   { rest: key, query, rights, request }: Call,

@@ -59,9 +59,7 @@ async function purge(api: AgentApi, key: string, recurse: boolean | undefined): 
   const hadVersions = Boolean(known?.length)
   const { status } = await api.send('DELETE /v1/kv-purge/{key}', { path, query: { recurse }, accept: 404 })
   if (status === 404)
-    throw new CliError(
-      'Error! Nothing was purged: that needs Proconsul 0.12.0 on this agent and all servers. With Consul, omit -purge',
-    )
+    throw new CliError('Error! Nothing was purged: this agent cannot purge keys. With Consul, omit -purge')
   const what = recurse ? `keys with prefix${inNamespace(api)}` : 'key'
   return `Success! Purged ${what}: ${key}${hadVersions ? '' : ' (no versions were kept under that name)'}\n`
 }

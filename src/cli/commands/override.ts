@@ -65,12 +65,7 @@ export const servicesOverride = agentCommand({
     }
     if (!change) return cli.print(await remove(api, flags))
     const targets = await targetsOf(api, flags)
-    const put = (what: Change): Promise<unknown> =>
-      api.call('PUT /v1/catalog/override', { body: targets.map((target) => ({ ...target, ...what })) })
-    await put(change).catch((error: unknown) => {
-      if (!refusesWithTag(error)) throw error
-      return put({ ...change, WithTag: undefined })
-    })
+    await api.call('PUT /v1/catalog/override', { body: targets.map((target) => ({ ...target, ...change })) })
     cli.print(
       columns(
         targets.map(({ Node, ServiceID }) => [`Overridden: ${ServiceID} on ${Node}${inNamespace(api)}`]),
@@ -82,9 +77,6 @@ export const servicesOverride = agentCommand({
 /** Whether the flags mean every instance with the tag, including those that register later. */
 const isSelector = (flags: Flags): boolean =>
   !!flags['with-tag'] && flags.node === undefined && flags.id === undefined
-
-/** A leader of 0.11.0 does. A rollback must not wait for the upgrade, so only the present instances get the weight. */
-const refusesWithTag = (error: unknown): boolean => String(error).includes('unknown field "WithTag"')
 
 /** Undefined if the flags set nothing. */
 type Change = Omit<Sent<OverrideChange>, 'Node'>
@@ -141,7 +133,7 @@ async function remove(api: AgentApi, flags: Flags): Promise<string> {
   const ofTag = async () =>
     (await instancesOf(api, flags)).map(({ Node, ServiceID }) => ({ node: Node, 'service-id': ServiceID }))
   const removesWeights = part === undefined || /weights/i.test(part)
-  const removesSelector = isSelector(flags) && removesWeights && (await hasWeightsByTag(api, flags))
+  const removesSelector = isSelector(flags) && removesWeights
   const selections =
     flags['with-tag'] === undefined
       ? [{ node: flags.node, 'service-id': flags.id }]
@@ -153,12 +145,6 @@ async function remove(api: AgentApi, flags: Flags): Promise<string> {
     if (await api.call('DELETE /v1/catalog/override', { query })) isRemoved = true
   }
   return isRemoved ? 'Removed\n' : 'There was no such override\n'
-}
-
-/** A leader of 0.11.0 has none. It ignores `?with-tag`, and would remove the weights of the whole service. */
-async function hasWeightsByTag(api: AgentApi, { name }: Flags): Promise<boolean> {
-  const all = await api.call('GET /v1/catalog/overrides', { query: { service: name } })
-  return all.some(({ WithTag, Origins }) => WithTag ?? Origins.Weights?.WithTag)
 }
 
 async function list(api: AgentApi, { node, id, name, 'with-tag': tag }: Flags): Promise<string> {

@@ -1,5 +1,4 @@
 /** The replicated adoptions. Pure. */
-import { level11 } from '../../domain/format-level.ts'
 import { field, record, stamps } from '../../records/record.ts'
 import { text, time, type TypeOf } from '../../records/types.ts'
 import { table, type Table } from '../../state/schema/table.ts'
@@ -19,7 +18,6 @@ export const adoptionTable: Table<Adoption, never, never> = table<Adoption>({
   key: ({ cluster }) => cluster,
   command: 210,
   snapshotKind: 210,
-  level: level11,
   consul: 'none',
   lostAs: "adoptions of other clusters' agents",
   decodedAs: 'Adoption',

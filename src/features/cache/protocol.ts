@@ -66,7 +66,7 @@ export interface Head {
 /** In place of a status, in a subject of the kind `checks`: all checks of the catalog, as the web UI reads them. */
 export const localChecks = 'local'
 
-/** The list of services with only its mark `sharedNames`. A server of 0.11.0 sends the rows too. */
+/** The list of services with only its mark `sharedNames`. */
 export const onlySharedNames = 'shared'
 
 /** A subject's metadata besides its rows. Marks are part of the version. */
@@ -118,11 +118,8 @@ export interface Confirmation {
    * follows within `agreedIntervalMs`, and a tenth of a second at most.
    */
   readonly intervalMs?: number | undefined
-  /**
-   * By the server's monotonic clock, the time since the previous confirmation, or since the request for the first.
-   * Servers of 0.11.0 send it only after a longer interval was agreed.
-   */
-  readonly quietMs?: number | undefined
+  /** By the server's monotonic clock, the time since the previous confirmation, or since the request for the first. */
+  readonly quietMs: number
 }
 
 /** Both sides calculate this from what the other has sent, and so may get any value. */

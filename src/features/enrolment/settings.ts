@@ -1,6 +1,5 @@
 /** The cluster key and the invitation, and the secured configuration that they stand for. */
 import { existsSync, readFileSync } from 'node:fs'
-import { level11 } from '../../domain/format-level.ts'
 import { Secret } from '../../base/secret.ts'
 import { decodeText } from '../../formats/text.ts'
 import type { Choices } from '../../config/choices.ts'
@@ -195,7 +194,6 @@ function secure(choices: Choices): void {
   for (const [{ key }, value] of choices.given) {
     if (isExcluded(key) && value) refuse(key)
     if (key in implied && value !== implied[key]) refuse(`${key} = ${JSON.stringify(value)}`)
-    if (key === 'format_level' && value && (value as number) < level11) refuse(`${key} = ${value as number}`)
   }
   for (const [key, value] of Object.entries(implied)) choices.takeFlag(key, value)
 }

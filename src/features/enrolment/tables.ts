@@ -1,7 +1,6 @@
 /** The replicated records of a secured cluster, and the one command that changes them together with their tokens. Pure. */
 import * as builtIn from '../../access/built-in.ts'
 import { anonymousAccessorId } from '../../base/failure.ts'
-import { level11 } from '../../domain/format-level.ts'
 import { field, record, stamps } from '../../records/record.ts'
 import { choice, count, flag, list, text, texts, time, type TypeOf } from '../../records/types.ts'
 import { accessTables } from '../../state/access-reader.ts'
@@ -104,7 +103,6 @@ function accessOf({ tokens = [], policies = [], remove }: Change): ChangeAccessC
 const changeEnrolment: CommandDeclaration<ChangeEnrolmentCommand> = {
   type: 'change-enrolment',
   number: 211,
-  level: level11,
   apply(command, state, index) {
     const before = state.rows(securityTable).get('')
     const after = command.security ?? before
@@ -131,7 +129,6 @@ const changeEnrolment: CommandDeclaration<ChangeEnrolmentCommand> = {
 
 const common = {
   command: [changeEnrolment],
-  level: level11,
   consul: 'none',
   migrate: { isTransient: true },
   // A restore into a secured cluster must not lock out its hosts, nor let removed ones back in.

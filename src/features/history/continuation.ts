@@ -28,7 +28,7 @@ export interface EntryContext {
   readonly hasDepartures?: boolean
   /** True from `ruleLevels.registeredLabels`. */
   readonly hasRegisteredLabels?: boolean
-  /** True from `level11`. */
+  /** True from `ruleLevels.incidents`. */
   readonly hasIncidents?: boolean
 }
 

@@ -1,5 +1,4 @@
 /** The replicated history. Once a limit is set, it is updated in the same log entry as the catalog. */
-import { level11 } from '../../domain/format-level.ts'
 import { ruleLevels } from '../../state/rule-levels.ts'
 import {
   customTable,
@@ -198,7 +197,7 @@ function recordingOf(state: StateWriter, index: number): Recording | undefined {
     hasOutages,
     hasDepartures,
     hasRegisteredLabels,
-    hasIncidents: state.formatLevel >= level11,
+    hasIncidents: state.formatLevel >= ruleLevels.incidents,
     time,
   }
 }

@@ -31,7 +31,7 @@ export interface HealthWatch {
   readonly repeatMs: number
   /** Whether the watch also announces agent conditions that need action. */
   readonly hasConditions: boolean
-  /** The file says `conditions = true`, which was the only way to get them in 0.11.0. */
+  /** The file says `conditions = true`. That is part of the digest which servers compare, also across releases. */
   readonly asksForConditions: boolean
   readonly format: FormatName
   readonly template: Template | undefined

@@ -6,7 +6,6 @@ import { read, removeNothing, write, type RegistryContext } from '../../api/read
 import type { Rights } from '../../api/rights.ts'
 import { nodeNameIn } from '../../api/v1/catalog-rights.ts'
 import { badRequest, failure } from '../../base/failure.ts'
-import { level11 } from '../../domain/format-level.ts'
 import { encodeRows } from '../../consul-json/encode.ts'
 import type { ApiReply } from '../../ports/request.ts'
 import { authorFields } from '../../state/author.ts'
@@ -69,8 +68,6 @@ export async function setOverride(context: RegistryContext, call: Call): Promise
   await catchUp(context, call)
   const setAt = registry.nowMs()
   const author = authorFields(call.rights.author)
-  // Servers of 0.11.0 know no selectors, so until then the weights apply only to the present instances.
-  const keepsSelectors = registry.state.formatLevel >= level11
   const own = requests.map((request): OverrideChange => {
     const { parts, reason, ttlMs, selectedBy } = request
     const origin = { ...author, reason, setAt, ...(ttlMs > 0 && { expiresAt: setAt + Math.round(ttlMs) }) }
@@ -82,7 +79,7 @@ export async function setOverride(context: RegistryContext, call: Call): Promise
       )
     return {
       ...target,
-      set: { parts, origin, ...(keepsSelectors && selectedBy !== '' && { withTag: selectedBy }) },
+      set: { parts, origin, ...(selectedBy !== '' && { withTag: selectedBy }) },
     }
   })
   const changes = [...own, ...selectorsOf(own)]

@@ -6,7 +6,6 @@ import { waitFor } from '../../api/reading/wait-for.ts'
 import { emptyReply, errorReply, jsonReply } from '../../api/replies.ts'
 import type { Rights } from '../../api/rights.ts'
 import { badRequest, failure } from '../../base/failure.ts'
-import { level11 } from '../../domain/format-level.ts'
 import { compareText } from '../../base/order.ts'
 import { defaultNamespace } from '../../domain/namespace.ts'
 import { warningsHeaders } from '../../domain/warnings-header.ts'
@@ -19,7 +18,6 @@ import type { Receipt } from '../../ports/stamp.ts'
 import {
   conflictRefusal,
   hasOwnStore,
-  hasVersion,
   isProductionIn,
   namespaceTable,
   productionRefusal,
@@ -100,7 +98,7 @@ function notFoundReply(name: string, headers: ApiReply['headers'] = {}): ApiRepl
 }
 
 export async function putNamespace(context: NamespaceContext, call: Call): Promise<ApiReply> {
-  const command = await withCondition(context, call, putCommandOf(call.request.body, call.rest))
+  const command = withCondition(call, putCommandOf(call.request.body, call.rest))
   const recordId = command.data.name
   const { index, result } = await context.registry.write(command, undefined, {
     guard: call.request.guard,
@@ -109,21 +107,12 @@ export async function putNamespace(context: NamespaceContext, call: Call): Promi
   return replayPut(context, call, { position: index, result, recordId })
 }
 
-/** Servers of 0.11.0 would ignore `cas` in the log, so below level 11 the leader alone compares. */
-async function withCondition(
-  { registry }: NamespaceContext,
-  { query }: Call,
-  command: PutNamespaceCommand,
-): Promise<PutNamespaceCommand> {
+function withCondition({ query }: Call, command: PutNamespaceCommand): PutNamespaceCommand {
   const text = query.first('cas')
   if (text === undefined) return command
   if (!/^\d{1,15}$/.test(text))
     throw badRequest(`invalid cas ${JSON.stringify(text.slice(0, 40))}; use the ModifyIndex, or 0 to create`)
-  if (registry.state.formatLevel >= level11) return { ...command, cas: Number(text) }
-  await registry.readBarrier('consistent')
-  const { name } = command.data
-  if (hasVersion(name, registry.state.table(namespaceTable).rows().get(name), Number(text))) return command
-  throw failure('namespace.changed', { reason: conflictRefusal(name) })
+  return { ...command, cas: Number(text) }
 }
 
 export async function replayPut(

@@ -4,7 +4,7 @@ import { listSome } from '../../base/list-some.ts'
 import type { Condition } from '../../domain/condition.ts'
 import type { GossipPool, PoolMember } from '../../gossip/index.ts'
 
-const oldestMinor = 11
+const oldestMinor = 12
 const namesMax = 10
 
 /** Consul has neither tag, and the first releases have only the format. */

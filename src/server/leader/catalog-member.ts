@@ -3,7 +3,6 @@
  * and for servers the service `consul`. Pure.
  */
 import { isFailure } from '../../base/failure.ts'
-import { level11 } from '../../domain/format-level.ts'
 import type {
   CheckRecord,
   Command,
@@ -146,7 +145,7 @@ function failedCommand(state: StateReader, known: NodeRecord, process?: string):
     node: known,
     skipNodeUpdate: true,
     service: undefined,
-    checks: [{ ...healthCheck(false), ...(process && state.formatLevel >= level11 && { process }) }],
+    checks: [{ ...healthCheck(false), ...(process && { process }) }],
   }
 }
 

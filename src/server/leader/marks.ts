@@ -1,6 +1,5 @@
 /** Decides which [marks](../../domain/marks.ts) the instances of a node have. Pure. */
 import { decodeUnwritten, unwrittenTag } from '../../agent/membership/unwritten-tag.ts'
-import { level11 } from '../../domain/format-level.ts'
 import { isMaintenanceId } from '../../domain/check-ids.ts'
 import { markId, markKindOf, type MarkKind, type OutKind } from '../../domain/marks.ts'
 import type { PoolMember } from '../../gossip/index.ts'
@@ -44,7 +43,7 @@ export function markCommands(
 ): Readonly<Record<'additions' | 'removals', readonly Command[]>> {
   const node = state.catalog.nodeRecord(name)
   if (!node) return { additions: [], removals: [] }
-  const tag = state.formatLevel >= level11 ? tags[unwrittenTag] : undefined
+  const tag = tags[unwrittenTag]
   const wanted = [
     ...unconfirmed.map((id) => markOf('unconfirmed', id)),
     ...(tag ? announcedMarks(state, name, decodeUnwritten(tag, namespace)) : []),

@@ -8,9 +8,9 @@
  * needs no sync, because it announces by gossip what has failed meanwhile.
  */
 import { processTag } from '../../agent/membership/sync-requests.ts'
+import { floorLevel } from '../../domain/format-level.ts'
 import { formatTag } from '../../agent/membership/tags.ts'
 import type { Clock } from '../../base/clock.ts'
-import { level11 } from '../../domain/format-level.ts'
 import type { Stop } from '../../base/stop.ts'
 import type { PoolMember } from '../../gossip/index.ts'
 import { serfHealth } from '../../state/catalog/serf-health.ts'
@@ -95,8 +95,9 @@ export class ReturningNodes {
 
   #doubted({ name, tags }: PoolMember, isReturning: boolean): readonly string[] {
     const { state } = this.#parts
-    // Consul's agents and those of 0.11.0 would take a mark for a leftover, and cannot confirm single instances.
-    const knowsMarks = state.formatLevel >= level11 && Number(tags[formatTag]) >= level11
+    // Consul's agents, which announce no format level, would take a mark for a leftover. They also cannot
+    // confirm single instances. The same holds for our own agents that are too old to be supported.
+    const knowsMarks = Number(tags[formatTag]) >= floorLevel
     if (!knowsMarks) return []
     const isNewProcess = isReturning && state.catalog.check(name, serfHealth)?.process !== tags[processTag]
     if (!isNewProcess) return unconfirmedOn(state, name)

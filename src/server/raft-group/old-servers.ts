@@ -110,7 +110,7 @@ async function describeItself(pool: Pool, node: string): Promise<ServerMember | 
 function describe({ node, release = 'an old release', formatLevel }: ServerMember): string {
   return (
     `the server ${node} runs ${release} with format level ${formatLevel}, but this release needs level ${floorLevel}. ` +
-    `Run 0.11.0 without format_level on all servers until 'proconsul info' shows format_level = ${floorLevel}; ` +
+    `Run 0.12.0 without format_level on all servers until 'proconsul info' shows format_level = ${floorLevel}; ` +
     'or save a backup, stop all servers, and start them all with this release'
   )
 }

@@ -32,7 +32,7 @@ export function commitOf({ raft, state }: StampParts): Commit | undefined {
   return cluster === undefined ? undefined : { cluster, position: raft.status().commit }
 }
 
-/** Below the floor, the leader may be one of 0.11.0 that takes no stamps. */
+/** Below the floor, the log may have no place for stamps yet. */
 const stampedCluster = (state: StampParts['state']): string | undefined =>
   state.formatLevel >= floorLevel ? state.metadata('cluster-id') : undefined
 

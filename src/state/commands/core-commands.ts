@@ -1,4 +1,3 @@
-import { level11 } from '../../domain/format-level.ts'
 import { hasLevel4Fields } from '../../records/service.ts'
 import type { CommandDeclaration } from '../schema/table.ts'
 import type { Command, CoreCommand } from './command.ts'
@@ -20,7 +19,7 @@ export const coreCommands: Readonly<
   'raise-format-level': { number: 8 },
   'register-as-sent': { number: 9 },
   'limit-key-versions': { number: 10 },
-  'kv-purge': { number: 13, level: level11 },
+  'kv-purge': { number: 13 },
   'create-session': { number: 20 },
   'end-sessions': { number: 21 },
   'end-lock-delays': { number: 22 },

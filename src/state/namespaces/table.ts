@@ -94,11 +94,8 @@ export const isProductionIn = (root: StateReader, name: string): boolean =>
   root.table(namespaceTable).rows().get(name)?.isProduction ?? false
 
 /** `default` has the index 1 until somebody updates it. */
-export const hasVersion = (
-  name: string,
-  stored: NamespaceRecord | undefined,
-  cas: number | undefined,
-): boolean => cas === undefined || cas === (stored?.modifyIndex ?? Number(name === defaultNamespace))
+const hasVersion = (name: string, stored: NamespaceRecord | undefined, cas: number | undefined): boolean =>
+  cas === undefined || cas === (stored?.modifyIndex ?? Number(name === defaultNamespace))
 
 export const conflictRefusal = (name: string): string =>
   `Namespace "${name}" was created or changed by somebody else; read it again, and pass its ModifyIndex in ?cas`

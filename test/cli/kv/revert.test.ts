@@ -2,7 +2,6 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { textReply } from '../../../src/api/replies.ts'
-import { level11 } from '../../../src/domain/format-level.ts'
 import { isFull } from '../../support/full.ts'
 import { atWrite, keyWorld, lostLeader, numbered, undoIn } from './world.ts'
 
@@ -72,7 +71,6 @@ test('a later edit or lock is a conflict, which -partial leaves alone', async ()
 
 test('a deleted key that was locked or had an expiry does not come back as a permanent one', async () => {
   const world = await keyWorld({ first: '1', 'x/lease?expire=1h': '1', 'x/plain': '1' })
-  world.registry.apply({ type: 'raise-format-level', level: level11 })
   await world.lock('p/x/leader')
   await world.ask('DELETE /v1/kv/p/x/?recurse')
   const { index } = world.registry
@@ -88,7 +86,6 @@ test('a deleted key that was locked or had an expiry does not come back as a per
 
 test('a revert still deletes a key that once had an expiry', async () => {
   const world = await keyWorld({ first: '1' })
-  world.registry.apply({ type: 'raise-format-level', level: level11 })
   await world.ask('PUT /v1/kv/p/lease?expire=1h')
   const created = world.registry.index
   await world.ask('DELETE /v1/kv/p/lease')

@@ -12,7 +12,7 @@ const folder = mkdtempSync(join(tmpdir(), 'proconsul-cluster-sim-'))
 let bundles: Bundles
 
 beforeAll(async () => {
-  bundles = await buildBundles(folder, { releases: ['current', '0.11.0'] })
+  bundles = await buildBundles(folder, { releases: ['current', '0.12.0'] })
 })
 afterAll(() => rmSync(folder, { recursive: true }))
 
@@ -98,7 +98,7 @@ test(
   { tags: 'full' },
   async () => {
     const mixedTour = async (world: World): Promise<void> =>
-      tour(world, await startCluster(world, ['0.11.0', 'current', '0.11.0', 'current', '0.11.0']))
+      tour(world, await startCluster(world, ['0.12.0', 'current', '0.12.0', 'current', '0.12.0']))
     expect((await run(mixedTour)).hash).toBe((await run(mixedTour)).hash)
   },
 )

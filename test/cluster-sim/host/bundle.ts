@@ -26,11 +26,6 @@ const substitutes: Readonly<Record<string, string>> = {
   'src/system/node-internals/check.ts': 'simulated:node-internals',
   'src/net/tls/self-check.ts': 'simulated:self-check',
   'src/features/peering/transport/grpc.ts': 'simulated:peering-transport',
-  // The same files in 0.11.0.
-  'src/base/system/process-local.ts': 'simulated:process-local',
-  'src/base/dial/resolver-process.ts': 'simulated:resolver-process',
-  'src/base/node-internals/check.ts': 'simulated:node-internals',
-  'src/base/tls/self-check.ts': 'simulated:self-check',
 }
 
 export type Edits = SourceEdit | readonly SourceEdit[]

@@ -3,11 +3,11 @@
 /** Ends a fault. Faults of one kind may overlap; each ends on its own. */
 export type Undo = () => void
 
-export type Release = 'current' | '0.11.0'
+export type Release = 'current' | '0.12.0'
 
 /** The only release that runs beside the current one. */
-export const lastRelease = '0.11.0' satisfies Release
-export const lastReleaseLevel = 10
+export const lastRelease = '0.12.0' satisfies Release
+export const lastReleaseLevel = 11
 
 export type Signal = 'SIGKILL' | 'SIGTERM' | 'SIGINT' | 'SIGHUP' | 'SIGUSR2'
 

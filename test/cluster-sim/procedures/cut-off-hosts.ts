@@ -3,7 +3,7 @@ import { createServer } from 'node:http'
 import { expect } from 'vitest'
 import { decodeReply, encodeQuestion } from '../../support/dns-client.ts'
 import { until } from '../host/sample-cluster.ts'
-import { lastRelease, type Undo } from '../host/world.ts'
+import type { Undo } from '../host/world.ts'
 import { ip, type Agent, type Procedure, type Site } from './site.ts'
 
 const root = '11111111-0000-4000-8000-000000000000'
@@ -212,14 +212,6 @@ export const returns: Readonly<Record<string, Procedure>> = {
     await fleet.nodeIs(host, 'passing')
     await fleet.lists('db', [host], 0)
     await fleet.lists('web', [], 0)
-  },
-
-  'an agent of the last release returns without a sync': async (site) => {
-    const fleet = await Fleet.open(site, 1, (host) => (host.release = lastRelease))
-    const host = fleet.hosts[0] as Agent
-    await crash(fleet, host)
-    fleet.blockServerPort()
-    await fleet.lists('web', [host.start()], 30_000)
   },
 }
 

@@ -129,7 +129,6 @@ type Step = (federation: Federation) => Promise<unknown>
 const upgrade: Step = (all) => all.restart({}, 'current')
 const downgrade: Step = (all) => all.restart({}, lastRelease)
 const endHold: Step = (all) => all.restart({ format_level: undefined })
-const upgradeWithoutHold: Step = (all) => all.restart({ format_level: undefined }, 'current')
 const demote: Step = (all) => all.restart({ primary_datacenter: 'east' })
 const consent: Step = (all) => all.must(all.server, 'PUT config-accept-primary')
 const loseEast: Step = (all) => all.loseEast()
@@ -170,10 +169,8 @@ const secondary: Start = { release: 'current', primary: 'east' }
 const oldPrimary: Start = { release: lastRelease, primary: 'west' }
 const oldSecondary: Start = { release: lastRelease, primary: 'east' }
 const held = { level: lastReleaseLevel }
-/** Data of level 9 does not record whose the entry is. So after a demotion, the entry is a leftover without effect. */
-const unclaimed: Start = { ...oldPrimary, level: 9 }
 
-/** Where a peer sees several lists, the operator has asked for the change, or has demoted a datacenter at level 9. */
+/** Where a peer sees several lists, the operator has asked for the change. */
 const cases: Readonly<Record<string, readonly [Start, readonly Step[], ...seen: string[]]>> = {
   'a primary is demoted, consents, and is promoted again': [
     primary,
@@ -227,19 +224,6 @@ const cases: Readonly<Record<string, readonly [Start, readonly Step[], ...seen: 
     { ...oldPrimary, ...held },
     [upgrade, downgrade, upgrade, endHold, demote],
     'news shop',
-  ],
-  'a primary of level 9 is upgraded and demoted': [unclaimed, [upgradeWithoutHold, demote], 'news shop'],
-  'a datacenter that was demoted at level 9 is upgraded and promoted': [
-    unclaimed,
-    [demote, upgradeWithoutHold, hasEntry(true), writeIsRefused, promote, hasEntry(false)],
-    'news shop',
-    'news',
-  ],
-  'a datacenter that was demoted at level 9 rises, is upgraded, and consents': [
-    unclaimed,
-    [demote, endHold, upgrade, consent, hasEntry(false)],
-    'news shop',
-    'news',
   ],
 }
 

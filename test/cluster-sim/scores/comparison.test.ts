@@ -10,7 +10,7 @@ async function compare(failedCalls: number[], violation?: object) {
     const scores = { ...noScores(), failedCalls: release ? 100 : failedCalls[plan.seed] }
     return { plan, scores, violation: release ? undefined : violation } as Outcome
   }
-  const comparison = new Comparison({}, '0.11.0')
+  const comparison = new Comparison({}, '0.12.0')
   const result = await comparison.add({ seed: 0, settings: plainSettings, steps: [] }, { attempt })
   return { ...result, summary: comparison.summary() }
 }

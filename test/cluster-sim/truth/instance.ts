@@ -168,11 +168,10 @@ export class Instance {
     return program === 'healthy' && !isInMaintenance ? 'healthy' : 'failing'
   }
 
-  /** Its agent has seen it fail or go, and has had time to tell the leader in some way. The last release cannot. */
+  /** Its agent has seen it fail or go, and has had time to tell the leader in some way. */
   get #isAnnounced(): boolean {
-    const { world, disruptions, settings, release } = this.#run
+    const { world, disruptions } = this.#run
     if (this.#health === 'healthy' || this.requests > 0 || this.isReplaced) return false
-    if (release !== 'current' || settings.oldRelease !== 'none') return false
     const forMs = this.#detectionMs + announcementMs
     return this.#changedMs <= world.nowMs - forMs && disruptions.isHeard(this.definition.host, forMs)
   }

@@ -38,9 +38,7 @@ export class ImpatientWriters {
   }
 
   async judge(): Promise<void> {
-    const { settings, backups, cluster } = this.#run
-    // The last release withdraws nothing.
-    if (settings.oldRelease !== 'none') return
+    const { backups, cluster } = this.#run
     for (const { key, host, beganMs, last } of this.#ended) {
       if (beganMs <= backups.rewoundMs) continue
       const stored = await cluster.anyHost().get<number>(`/v1/kv/${key}?raw&dc=${host.datacenter}`)

@@ -300,19 +300,6 @@ describe('a client agent', () => {
       '7',
     ])
   })
-
-  test('of 0.11.0 reports in trial mode as before, and servers of 0.11.0 still get those rows', async () => {
-    world = aclWorld({ usage: new Usage(() => {}) })
-    await world.ask(
-      'PUT /v1/internal/acl/usage',
-      { Denials: [{ Resource: 'key', Access: 'read', Segment: 'a', Count: 2 }] },
-      '',
-    )
-    expect(await listed()).toMatchObject([{ Segment: 'a', Count: 2, Result: 'trial' }])
-    expect((await world.ask('GET /v1/internal/acl/usage/')).json).toMatchObject({
-      denials: [{ ...right, count: 2 }],
-    })
-  })
 })
 
 test('of several updates of a policy with the same cas, one wins', async () => {

@@ -8,7 +8,7 @@ const web = '/v1/health/service/web?stale'
 const stepMs = 500
 
 /** Like a router, the link takes all that the server sends, and delivers each chunk after `delayMs`. */
-function hostBehind(delayMs: (nowMs: number) => number, edit = (text: string): string => text): TestHost {
+function hostBehind(delayMs: (nowMs: number) => number): TestHost {
   const host = new TestHost()
   const { clock } = host
   host.reached.register('web', 'n0')
@@ -20,7 +20,7 @@ function hostBehind(delayMs: (nowMs: number) => number, edit = (text: string): s
       else clock.after(ms, run)
     }
     const carry = async (): Promise<void> => {
-      for await (const chunk of stream) later(() => delivered.write(edit(chunk.toString())))
+      for await (const chunk of stream) later(() => delivered.write(chunk))
       later(() => delivered.end())
     }
     void carry()
@@ -94,14 +94,4 @@ test('on a link that stays slow, the stream is opened ever more rarely', async (
   host.opened.length = 0
   await readFor(host, 200_000)
   expect(host.opened.length).toBeLessThanOrEqual(2)
-})
-
-test.each([
-  ['a fast link', () => 0, 0, 1_000],
-  ['a sudden delay', (nowMs: number) => (nowMs < 20_000 ? 0 : 4_000), 3_000, 5_000],
-])('a server of 0.11.0, which leaves out the time, behind %s', async (_, delayMs, leastMs, mostMs) => {
-  const host = hostBehind(delayMs, (text) => text.replaceAll(/,"quietMs":\d+/g, ''))
-  await readFor(host, 25_000)
-  expect(host.received).not.toContain('quietMs')
-  expectBetween(await ageAt(host), leastMs, mostMs)
 })

@@ -118,7 +118,6 @@ test.each<[string, string, Files, Record<string, string>?]>([
     `${onServer} -hcl=encrypt_verify_incoming = false`,
     { file: key },
   ],
-  ['format_level = 10 does not go', `${onServer} -format-level=10`, { file: key }],
 ])('the start is refused with "%s", and no secret is shown', (message, flags, files, variables) => {
   const { problems } = load(flags, files, variables)
   expect(problems).toEqual([expect.stringContaining(message)])

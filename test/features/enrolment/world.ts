@@ -1,7 +1,7 @@
 /** The leader of a secured cluster, without a network. */
 import { randomUUID } from 'node:crypto'
 import { Cancellation } from '../../../src/base/cancellation.ts'
-import { level11 } from '../../../src/domain/format-level.ts'
+import { floorLevel } from '../../../src/domain/format-level.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { newClusterKey } from '../../../src/features/enrolment/cluster-key.ts'
 import type { Answer, Application } from '../../../src/features/enrolment/exchange.ts'
@@ -50,12 +50,12 @@ class Leader extends LocalRegistry {
 
 export class World {
   readonly key = newClusterKey()
-  readonly registry = new Leader(level11)
+  readonly registry = new Leader(floorLevel)
   readonly clock = this.registry.clock
   readonly ledger = new Ledger(this.registry)
   readonly keys = new ServerKeys(place, { needed: [], replaced: [] }, [this.key])
   readonly members = new Map<string, PoolMember>()
-  readonly others = new Map([['team', new LocalRegistry(level11)]])
+  readonly others = new Map([['team', new LocalRegistry(floorLevel)]])
   readonly parts = {
     config: { ...place, dns: place, primaryDatacenter: 'dc1', nodeName: 's1' },
     nodeId: 's1',

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { floorLevel, level11 } from '../../../src/domain/format-level.ts'
 import type { Command } from '../../../src/state/index.ts'
+import { ruleLevels } from '../../../src/state/rule-levels.ts'
 import { check, crash, HistoryWorld, instance } from './world.ts'
 
 const [fail1, fail2] = [instance('web-1', 'critical'), instance('web-2', 'critical')]
@@ -8,7 +8,10 @@ const [pass1, pass2] = [instance('web-1', 'passing'), instance('web-2', 'passing
 const disk = (status: 'warning' | 'critical'): Command => check({ id: 'disk', status })
 
 /** A number lets that many seconds pass. */
-function worldAfter(steps: readonly (Command | number)[], level: number = level11): HistoryWorld {
+function worldAfter(
+  steps: readonly (Command | number)[],
+  level: number = ruleLevels.incidents,
+): HistoryWorld {
   const world = new HistoryWorld(1_000_000, level)
   world.write(pass1, pass2)
   for (const step of steps) {
@@ -45,6 +48,8 @@ test('a node keeps its start from a warning to a failure', () => {
   expect(world.timelines.on('n1')?.get('')?.incidentSince).toBe(world.time - 60)
 })
 
-test('nothing is stored that the last release cannot read', () => {
-  expect(worldAfter([fail1], floorLevel).timelines.service('web')).not.toHaveProperty('incidentSince')
+test('a log of an earlier level stores no start of an incident', () => {
+  expect(worldAfter([fail1], ruleLevels.incidents - 1).timelines.service('web')).not.toHaveProperty(
+    'incidentSince',
+  )
 })

@@ -2,7 +2,6 @@
 import { Readable } from 'node:stream'
 import { expect, test } from 'vitest'
 import type { HealthEntry, Override } from '../../../sdk/src/records/catalog.ts'
-import { level11 } from '../../../src/domain/format-level.ts'
 import { ask, registryWorld, type RegistryWorld } from '../../support/api-world.ts'
 
 type Step = (world: RegistryWorld) => Promise<unknown>
@@ -27,7 +26,6 @@ const restore: Step = ({ registry }) => registry.restore(Readable.from([...regis
 
 async function rolledBack(...steps: readonly Step[]): Promise<RegistryWorld> {
   const world = registryWorld()
-  world.registry.apply({ type: 'raise-format-level', level: level11 })
   for (const step of [register('a', ['v1']), register('b', ['v2']), set('b', 0, 'V2'), ...steps])
     await step(world)
   return world
@@ -87,11 +85,4 @@ test.each([
   const body = { Node: 'host', ServiceID: 'a', ...change }
   const { status, text } = await ask((await rolledBack()).api, 'PUT /v1/catalog/override', { body })
   expect([status, text]).toEqual([400, expect.stringContaining(reason)])
-})
-
-test('a cluster that can return to 0.11.0 stores no selector', async () => {
-  const world = registryWorld()
-  for (const step of [register('b', ['v2']), set('b', 0, 'v2')]) await step(world)
-  const all = await get<Override>(world, '/v1/catalog/overrides')
-  expect([all.length, JSON.stringify(all).includes('WithTag')]).toEqual([1, false])
 })

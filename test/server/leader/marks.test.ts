@@ -1,16 +1,15 @@
 /** How the leader keeps traffic from the instances of an agent that cannot write. */
 import { expect, test } from 'vitest'
 import { encodeUnwritten, unwrittenTag } from '../../../src/agent/membership/unwritten-tag.ts'
-import { level11 } from '../../../src/domain/format-level.ts'
+import { floorLevel } from '../../../src/domain/format-level.ts'
 import type { OutKind } from '../../../src/domain/marks.ts'
 import { aCheck } from '../../state/builders.ts'
 import { currentTags, node, SyncWorld } from './sync-world.ts'
 
 const all = ['db', 'foreign', 'web']
 
-function aWorld(level: number = level11, agentLevel: number = level11) {
+function aWorld(agentLevel: number = floorLevel) {
   const world = new SyncWorld('passing', { ...currentTags, format: String(agentLevel) })
-  world.log.write({ type: 'raise-format-level', level })
   const withTags = (more: Record<string, string>) => ({
     ...world.member,
     tags: { ...world.member.tags, ...more },
@@ -58,15 +57,8 @@ test('a written failure gets no mark, and outlasts its announcement', async () =
   expect(world.commands).toEqual([])
 })
 
-test('servers of the last release get neither marks nor the process of a failed node', async () => {
-  const world = aWorld(level11 - 1)
-  await world.comeBack(otherProcess, { web: 'failed' })
-  expect(await world.offeredAfter(17)).toEqual(all)
-  expect(JSON.stringify(world.commands)).not.toContain('process')
-})
-
-test('an agent of the last release, which cannot confirm single instances, returns without marks', async () => {
-  const world = aWorld(level11, level11 - 1)
+test('an agent that is too old to confirm single instances returns without marks', async () => {
+  const world = aWorld(floorLevel - 1)
   await world.comeBack(otherProcess)
   expect(await world.offeredAfter(17)).toEqual(all)
 })

@@ -45,7 +45,7 @@ test('a Consul agent returns at once', async () => {
   expect(await new SyncWorld('critical', {}).offeredAfter(1)).toEqual(all)
 })
 
-test('an agent of 0.11.0 that cannot reach the servers gets its traffic after 15 s', async () => {
+test('an agent that is too old for marks, and cannot reach the servers gets its traffic after 15 s', async () => {
   const world = new SyncWorld('critical')
   expect(await world.offeredAfter(15)).toEqual([])
   expect(await world.offeredAfter(1)).toEqual(all)

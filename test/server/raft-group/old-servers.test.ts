@@ -10,12 +10,12 @@ import { ManualClock } from '../../support/manual-clock.ts'
 import { FakePool, serverMember } from '../fake-pool.ts'
 
 const member = (name: string, format: number, status: PoolMember['status'] = 'alive'): PoolMember =>
-  serverMember(name, 'dc1', { status, tags: { id: name, format: String(format), proconsul: '0.11.0' } })
+  serverMember(name, 'dc1', { status, tags: { id: name, format: String(format), proconsul: '0.12.0' } })
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve))
 
 /** Server `a`, whose gossip knows nobody yet. `answers`: what each other server says of itself. */
-function aServer({ level = 9, group = ['a', 'b', 'c'], answers = [] as readonly PoolMember[] }) {
+function aServer({ level = 10, group = ['a', 'b', 'c'], answers = [] as readonly PoolMember[] }) {
   const gossip = new FakePool(member('a', floorLevel))
   const servers = new ServerDirectory()
   servers.follow(gossip.pool)
@@ -30,7 +30,7 @@ function aServer({ level = 9, group = ['a', 'b', 'c'], answers = [] as readonly 
   const join: GossipPool['join'] = async ([address], rules) => {
     const own = answers.find(({ host, port }) => address === `${host}:${port}`)
     if (!own) throw new Error('refused')
-    rules?.see?.({ from: own, members: [member('c', 9), own] } as never)
+    rules?.see?.({ from: own, members: [member('c', 10), own] } as never)
     return 1
   }
   const configuration = { servers: group.map((id) => ({ id, address: id, voter: true })) }
@@ -43,12 +43,12 @@ function aServer({ level = 9, group = ['a', 'b', 'c'], answers = [] as readonly 
   return { admits: check.admits, meet, clock, state, exits, warnings }
 }
 
-const [old, upgraded] = [member('b', 9), member('b', floorLevel)]
+const [old, upgraded] = [member('b', 10), member('b', floorLevel)]
 
 test.each([
   ['is old', {}, old, [old], true],
   ['is old, and this one is new', { level: 1, group: [] }, old, [old], true],
-  ['has failed', {}, member('b', 9, 'failed'), [old], false],
+  ['has failed', {}, member('b', 10, 'failed'), [old], false],
   ['has stopped, although gossip lists it', {}, old, [], false],
   ['was upgraded, although gossip has its old tags', {}, old, [upgraded], false],
   ['belongs to another group', { group: ['a', 'c'] }, old, [old], false],
@@ -59,7 +59,7 @@ test.each([
   meet(member('c', floorLevel), met)
   await turn()
   expect(exits).toEqual(
-    doesExit ? [expect.stringContaining('the server b runs 0.11.0 with format level 9')] : [],
+    doesExit ? [expect.stringContaining('the server b runs 0.12.0 with format level 10')] : [],
   )
   expect(admits('c')).toBe(!doesExit)
 })
@@ -93,19 +93,19 @@ test.each(['has heard another', 'has waited alone'])(
   },
 )
 
-test('one condition names the live agents before 0.11.0, also the servers of other datacenters', () => {
+test('one condition names the live agents before 0.12.0, also the servers of other datacenters', () => {
   const agent = (
     name: string,
     tags: PoolMember['tags'],
     dc = 'dc1',
     status: PoolMember['status'] = 'alive',
   ) => serverMember(name, dc, { tags, status })
-  const of = (proconsul: string) => ({ format: '10', proconsul })
-  const current = [agent('self', of('0.12.0')), agent('last', of('0.11.0')), agent('later', of('1.0.0'))]
+  const of = (proconsul: string) => ({ format: '11', proconsul })
+  const current = [agent('self', of('0.13.0')), agent('last', of('0.12.0')), agent('later', of('1.0.0'))]
   const others = [agent('consul', {}), agent('gone', of('0.5.0'), 'dc1', 'failed')]
   expect(agentsTooOld({ lan: new FakePool(...current, ...others).pool })).toEqual([])
   const lan = new FakePool(...current, agent('nine', of('0.9.0')), agent('first', { format: '2' })).pool
-  const wan = new FakePool(...current, agent('nine.dc1', of('0.9.0')), agent('far.dc2', of('0.10.0'), 'dc2'))
+  const wan = new FakePool(...current, agent('nine.dc1', of('0.9.0')), agent('far.dc2', of('0.11.0'), 'dc2'))
     .pool
   expect(agentsTooOld({ lan, wan })).toEqual([
     {

@@ -191,7 +191,7 @@ test('below the floor, a server offers nothing to stamp with', () => {
   const raft = { status: () => ({ commit: 7, lastIndex: 9 }) }
   const commitAt = (formatLevel: number) =>
     commitOf({ raft, state: { formatLevel, indexOffset: 100, metadata: () => 'ours' } } as never)
-  expect([9, 10].map(commitAt)).toEqual([undefined, { cluster: 'ours', position: 7 }])
+  expect([10, 11].map(commitAt)).toEqual([undefined, { cluster: 'ours', position: 7 }])
 })
 
 test('of the two commands that delete the initial token, only the last has the stamp', async () => {

@@ -16,7 +16,7 @@ export interface Sighting {
 }
 
 export function sightingIn({ from, mark, nowMs, members, isNamed }: Meeting): Sighting | undefined {
-  // Agents of 0.11.0 mark nothing, and their pool may have two clusters.
+  // Consul's agents mark nothing, and their pool may have two clusters.
   const contact = mark
     ? undefined
     : members.find(({ host, port }) => host === from.host && port === from.port)
@@ -44,6 +44,6 @@ export function leading(sightings: readonly Sighting[]): Sighting | undefined {
     b.length - a.length || serversIn(b) - serversIn(a)
   const [first, second] = [...Map.groupBy(sightings, ({ cluster }) => cluster).values()].toSorted(compare)
   if (first && second && compare(first, second) === 0) return undefined
-  // Consul's agents and older ones tell no age.
+  // Consul's agents tell no age.
   return first?.find(({ ageMs }) => ageMs < Infinity) ?? first?.[0]
 }

@@ -4,7 +4,6 @@ import type { ApiResponse } from '../../../api/client/client.ts'
 import { formatDurationMs } from '../../../base/duration.ts'
 import { anonymousAccessorId, unknownAccessorId } from '../../../base/failure.ts'
 import { printable } from '../../../formats/printable.ts'
-import { CliError } from '../../cli-error.ts'
 import { columns } from '../../columns.ts'
 import { wholeId } from './ids.ts'
 import { recordCommand } from './record-command.ts'
@@ -29,34 +28,25 @@ export const denials = recordCommand({
   errorPrefix: 'Error listing denials',
   async find({ flags: { 'accessor-id': id, node, since }, api }) {
     const accessor = id && id !== unknownAccessorId ? await wholeId(api, 'token', id) : id
-    const { json, headers } = await api
-      .send('GET /v1/internal/acl/denials', { query: { accessor, node, since } })
-      .catch(withoutTrialAdvice)
+    const { json, headers } = await api.send('GET /v1/internal/acl/denials', {
+      query: { accessor, node, since },
+    })
     return { rows: json(), footer: coverage(headers) }
   },
-  text: ({ rows, footer }) => `${rows.length === 0 ? 'No denials.' : table(rows)}\n${footer}`.trimEnd(),
+  text: ({ rows, footer }) => `${rows.length === 0 ? 'No denials.' : table(rows)}\n${footer}`,
   json({ rows, footer }, cli) {
-    if (footer !== '') cli.printError(footer)
+    cli.printError(footer)
     return rows
   },
 })
 
-/** A server of 0.11.0 advises trial mode, which would stop enforcing ACLs. */
-function withoutTrialAdvice(error: unknown): never {
-  if (!(error instanceof CliError) || !error.message.includes('recorded only in trial mode')) throw error
-  throw new CliError(
-    'The server that answered runs 0.11.0, which records no denials; upgrade it, or ask an upgraded server with -http-addr',
-  )
-}
-
-/** A server of 0.11.0 sends none of the optional fields but `Segment` and `Namespace`. */
 function table(found: readonly Denial[]): string {
   const rows = found.map((row) => [
-    row.LastSeen ? age(row.LastSeen) : '',
+    age(row.LastSeen),
     row.Count,
     tokenText(row),
-    row.Hosts?.join(', ') ?? '',
-    (row.Result ?? 'trial') === 'trial' ? 'allowed (trial)' : (row.Result as string),
+    row.Hosts.join(', '),
+    row.Result === 'trial' ? 'allowed (trial)' : row.Result,
     missingText(row),
   ])
   const [head = '', ...lines] = columns([
@@ -92,16 +82,14 @@ function missingText({ Resource, Access, Segment = '', Namespace, Prefix, Hidden
   return `${Resource}${Prefix ? '_prefix' : ''}:${Access}${name}${Namespace ? ` in ${Namespace}` : ''}`
 }
 
-/** Empty if the server does not say. */
 function coverage(headers: ApiResponse['headers']): string {
   const header = (name: string): string => headers[`x-proconsul-${name}`]?.toString() ?? ''
   const answered = Number(header('servers-answered'))
-  if (answered === 0) return ''
   const missing = header('servers-missing').split(',').filter(Boolean).map(decodeURIComponent)
   const dropped = Number(header('denials-dropped'))
   const sentences = [
     `${answered} of ${answered + missing.length} servers answered.`,
-    missing.length > 0 && `The denials of ${missing.join(', ')} are missing: down, or not yet upgraded.`,
+    missing.length > 0 && `The denials of ${missing.join(', ')} are missing, because there was no answer.`,
     `Records begin ${age(header('denials-since'))} ago.`,
     dropped > 0 && `${dropped} older rows were dropped to make room.`,
   ]

@@ -118,7 +118,6 @@ export async function listDenials(context: AclContext, call: Call): Promise<ApiR
   )
 }
 
-/** Servers of 0.11.0 lack the endpoint, and so count as missing. */
 async function otherParts({ registry, clock }: AclContext, { request }: Call): Promise<readonly Part[]> {
   const asked = { ...apiRequest('GET', `${request.path}/local`), query: request.query }
   const cancelTimer = clock.after(serversMs, () => asked.cancellation.cancel())

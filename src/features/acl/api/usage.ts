@@ -5,7 +5,6 @@ import { findToken } from '../../../access/token-policies.ts'
 import { readUsageBody } from '../json/bodies.ts'
 import type { Use, UsageRecord } from '../../../ports/access.ts'
 import { apiRequest, type ApiReply } from '../../../ports/request.ts'
-import { firstAgentOf } from '../../../ports/route.ts'
 import { anonymousAccessorId, failure } from '../../../base/failure.ts'
 import type { Call } from '../../../api/call.ts'
 import { emptyReply, jsonReply } from '../../../api/replies.ts'
@@ -20,14 +19,7 @@ interface Seen {
 }
 
 export function readOwnUsage(context: AclContext, { rest, rights }: Call): ApiReply {
-  const names = new NameFilter(rights.authorizer)
-  // Servers of 0.11.0 take their list of denials from here.
-  const denials = context.denials.table
-    .rows()
-    .flatMap(({ accessorId, result, right, count }) =>
-      result === 'trial' && right && names.shows(right) ? [{ accessorId, ...right, count }] : [],
-    )
-  return jsonReply({ ...shown([{ uses: usageOf(context).usesOf(rest) }], names), denials })
+  return jsonReply(shown([{ uses: usageOf(context).usesOf(rest) }], new NameFilter(rights.authorizer)))
 }
 
 function shown(seen: readonly Seen[], names: NameFilter): Seen {
@@ -43,19 +35,14 @@ export function noteUsage(context: AclContext, { request }: Call): ApiReply {
     hashOf: (text) => registry.hashOf(text),
     nowMs: registry.nowMs(),
   })
-  const { Uses, Denials } = readUsageBody(request.body)
+  const { Uses } = readUsageBody(request.body)
   const [usage, accessorId] = [usageOf(context), token?.accessorId ?? anonymousAccessorId]
   for (const use of Uses) usage.note(accessorId, { ...permissionOf(use), isBelow: use.IsBelow })
-  for (const denial of Denials) {
-    const row = { accessorId, right: permissionOf(denial), count: denial.Count, ageMs: 0 }
-    context.denials.add({ ...row, result: 'trial' }, { host: firstAgentOf(request) })
-  }
   return emptyReply
 }
 
 /** The smallest policy that allows everything the token did. */
 export async function suggestRules(context: AclContext, call: Call): Promise<ApiReply> {
-  // Servers of 0.11.0 hide nothing themselves.
   const { uses, hasHidden } = shown(
     await seenEverywhere(context, call),
     new NameFilter(call.rights.authorizer),

@@ -33,7 +33,6 @@ export function reportDenials({ denials, self, ask, clock, log }: Parts): Stop {
     })
     const { status, body } = await ask({ ...request, headers: reporterHeaders(self) }).catch(replyOf)
     if (status === 200) return
-    // A server of 0.11.0 answers 405, and the rows wait for one that takes them.
     log.debug('cannot report denials to a server', { error: body.toString() })
     if (status === 400) return
     for (const row of rows) table.add({ ...row, ageMs: row.ageMs + clock.nowMs() - takenMs })

@@ -86,11 +86,7 @@ const callbackFields = object({
 
 const permission = each(text, 'Resource', 'Access', 'Segment', 'Namespace')
 const authorizationFields = list(object({ ...permission, Partition: onlyDefault }))
-const usageFields = object({
-  Uses: list(object({ ...permission, IsBelow: flag })),
-  /** Only from client agents of 0.11.0. */
-  Denials: list(object({ ...permission, Count: count })),
-})
+const usageFields = object({ Uses: list(object({ ...permission, IsBelow: flag })) })
 
 const denialReportFields = object({
   rows: list(

@@ -285,9 +285,7 @@ export class Stream {
    * after the agent made it, and each confirmation says how much later it was made than the one before.
    */
   #date(attempt: Attempt, { quietMs }: Confirmation, heardAtMs: number): number {
-    // A server of 0.11.0 may leave it out, but keeps its interval.
-    const elapsedMs = quietMs ?? (attempt.contact?.intervalMs ?? confirmMs) + lateMs
-    attempt.sentAtMs = Math.min(heardAtMs, attempt.sentAtMs + elapsedMs)
+    attempt.sentAtMs = Math.min(heardAtMs, attempt.sentAtMs + quietMs)
     if (heardAtMs - attempt.sentAtMs > lateMs) this.#noteLate(attempt, heardAtMs)
     else {
       attempt.lateUntilMs = undefined

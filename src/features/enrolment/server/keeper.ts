@@ -4,7 +4,6 @@ import { operatorAccessorId, replicationAccessorId } from '../../../access/built
 import { writeMissingBuiltIns } from '../../../access/missing-built-ins.ts'
 import { withHashes } from '../../../access/new-token.ts'
 import { anonymousAccessorId } from '../../../base/failure.ts'
-import { level11 } from '../../../domain/format-level.ts'
 import type { PoolMember } from '../../../gossip/index.ts'
 import type { LeaderTask } from '../../../server/leader/task-loop.ts'
 import { generationTag } from '../secured.ts'
@@ -50,7 +49,6 @@ export function keepSecrets(parts: Parts): LeaderTask {
     pauseMs: 100,
     start: (wake) => keys.changes.add(wake),
     async run() {
-      if (state.formatLevel < level11) return
       if (!ledger.security && isPrimary(parts)) await writeMissingBuiltIns(registry)
       if (!ledger.security) await ledger.change(() => (ledger.security ? undefined : founding(parts)))
       if (repairs(parts, ledger.founded)) await ledger.change(() => repairs(parts, ledger.founded))
