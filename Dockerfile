@@ -1,4 +1,4 @@
-# What builds the program: Debian or Ubuntu with Node.js 26 or newer, and npm.
+# What builds the program: Debian or Ubuntu with npm, and the Node.js that package.json asks for.
 ARG BASE=node:26-slim
 FROM ${BASE} AS build
 
@@ -11,10 +11,8 @@ WORKDIR /build
 COPY package.json package-lock.json .npmrc ./
 RUN npm ci --ignore-scripts
 COPY . .
-# Where the Node.js inside the program comes from: see SECURITY.md.
-ARG NODEJS_ORG_MIRROR
-ARG PROCONSUL_NODE_FROM
-RUN node scripts/image.ts /image busybox curl jq nc.openbsd pgrep setpriv tini \
+# The executable embeds the Node.js of the base image.
+RUN node --import ./bin/check-node.mjs scripts/image.ts /image busybox curl jq nc.openbsd pgrep setpriv tini \
   && scripts/package/image/lay-out.sh /image
 
 # The program and a few tools. The entrypoint becomes the user node, or consul over Consul's data.

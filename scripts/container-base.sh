@@ -1,6 +1,6 @@
 #!/bin/sh
 # Makes a local image that stands in for node:26-slim where no image can be pulled: a shell and a few tools of
-# this Debian machine, the Node.js of this project, npm, and the certificates and registry that npm uses here.
+# this Debian machine, its Node.js, npm, and the certificates and registry that npm uses here.
 #
 #     scripts/container-base.sh TAG
 #     docker build --build-arg BASE=TAG .
@@ -10,8 +10,7 @@ set -eu
 
 tag=${1:?usage: scripts/container-base.sh TAG}
 project=$(cd "$(dirname "$0")/.." && pwd -P)
-node=$project/node_modules/.bin/node
-[ -x "$node" ] || npm ci --prefix "$project"
+node=$(node -p process.execPath)
 root=$(mktemp -d)
 trap 'rm -rf "$root"' EXIT
 chmod 755 "$root"

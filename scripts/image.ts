@@ -7,21 +7,19 @@ import { installedAddon } from './package/addon-names.ts'
 import { makeExecutable } from './package/executable.ts'
 import { writeNotices } from './package/notices.ts'
 import { ownPlatform } from './package/platforms.ts'
-import { projectSources } from './package/runtime.ts'
-import { Runtimes } from './package/runtimes.ts'
+import { ownRuntime } from './package/runtime.ts'
 import { systemPackages } from './package/system-packages.ts'
 
 const [folder, ...tools] = process.argv.slice(2)
 if (folder === undefined || !ownPlatform?.name.startsWith('linux'))
   throw new Error('usage: scripts/image.ts ROOT TOOL..., on Linux for x64 or arm64')
 const image = resolve(folder)
-const runtimes = new Runtimes(projectSources())
-const runtime = await runtimes.get(ownPlatform)
+const runtime = ownRuntime()
 
 execFileSync(join(import.meta.dirname, 'package/copy-tools.sh'), [image, runtime.program, ...tools], {
   stdio: 'inherit',
 })
-const parts = [await runtimes.describe(runtime), ...systemPackages(image)]
+const parts = [runtime.notice, ...systemPackages(image)]
 const { licences } = writeNotices(join(image, 'usr/share/doc/proconsul'), parts)
 renameSync(licences, join(licences, '../copyright'))
 // The notices of Debian's packages refer to these.
@@ -29,5 +27,5 @@ const common = '/usr/share/common-licenses'
 cpSync(common, join(image, common), { recursive: true, verbatimSymlinks: true })
 
 mkdirSync(join(image, 'usr/local/bin'), { recursive: true })
-await makeExecutable(runtime, await runtimes.builder(), join(image, 'usr/local/bin/proconsul'))
+await makeExecutable(runtime, join(image, 'usr/local/bin/proconsul'))
 cpSync(join(import.meta.dirname, '../dist', ownPlatform.addon), join(image, installedAddon))

@@ -1,5 +1,6 @@
 // The scripts in package.json import this first, so that each of them works in a fresh clone.
 // It is plain JavaScript, because the Node.js that runs it may be too old for the rest.
+import '../bin/check-node.mjs'
 import { spawnSync } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'

@@ -2,6 +2,7 @@
  * `import { startAgent } from 'proconsul'`: an agent inside a Node.js process, for tests and small services. Applications depend
  * on this file, so later releases only add to it.
  */
+import { minimumNodeVersion } from './base/version.ts'
 
 /** Settings with the names and values of a configuration file in JSON; docs/configuration.md lists all of them. */
 export interface AgentSettings {
@@ -54,9 +55,9 @@ export async function startAgent(
   options: AgentOptions = {},
 ): Promise<EmbeddedAgent> {
   const { node } = process.versions
-  if (Number.parseInt(node, 10) < 26) {
+  if (node.localeCompare(minimumNodeVersion, 'en', { numeric: true }) < 0) {
     throw new Error(
-      `startAgent needs Node.js 26 or newer, and this is ${node}. The proconsul command bundles its own`,
+      `startAgent needs Node.js ${minimumNodeVersion} or newer, and this is ${node}; install a current one from https://nodejs.org`,
     )
   }
   const { startEmbedded } = await import('./embedded.ts')

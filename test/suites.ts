@@ -1,12 +1,9 @@
 /** Which test files there are, and how they share the machine. `scripts/test.ts` and `vitest.config.ts` read this. */
+// An editor may start Vitest with an older Node.js, on which a named import from node:fs would fail before this check.
+import '../bin/check-node.mjs'
 import fs from 'node:fs'
 import { join } from 'node:path'
 
-// An editor may start Vitest with the system's Node.js, on which a named import would fail without a remedy.
-if (Number.parseInt(process.versions.node, 10) < 26)
-  throw new Error(
-    `the tests cannot run on Node.js ${process.version}; use node_modules/.bin/node, or npx vitest`,
-  )
 const { globSync, readFileSync } = fs
 
 const root = join(import.meta.dirname, '..')

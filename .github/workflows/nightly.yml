@@ -33,6 +33,6 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v5
         with:
-          node-version-file: .node-version
-      - run: scripts/get-release.sh 0.11.0
+          node-version-file: package.json
+      - run: scripts/get-release.sh 0.12.0
       - run: npm run ${{ matrix.search }}

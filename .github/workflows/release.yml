@@ -23,7 +23,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v5
         with:
-          node-version-file: .node-version
+          node-version-file: package.json
       - run: .ci/release build "$GITHUB_REF_NAME"
       - uses: actions/upload-artifact@v4
         with:

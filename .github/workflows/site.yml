@@ -19,7 +19,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v5
         with:
-          node-version-file: .node-version
+          node-version-file: package.json
       - id: pages
         uses: actions/configure-pages@v5
       - run: npm run docs:build

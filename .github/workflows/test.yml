@@ -35,7 +35,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v5
         with:
-          node-version-file: .node-version
+          node-version-file: package.json
       - run: npm run check-platform
 
   dotnet:
@@ -47,7 +47,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v5
         with:
-          node-version-file: .node-version
+          node-version-file: package.json
       - uses: actions/setup-dotnet@v5
         with:
           dotnet-version: 10.x

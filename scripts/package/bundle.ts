@@ -19,8 +19,9 @@ export const minify = { compress: true, mangle: { toplevel: false, keepNames: tr
 const replacements: Readonly<Record<string, (code: string) => string>> = {
   'src/base/version.ts': (code) =>
     code.replace(/readFileSync\(new URL\('(.+)', import\.meta\.url\), 'utf8'\)/, () => {
-      const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { version: string }
-      return JSON.stringify(JSON.stringify({ version }))
+      const manifest = readFileSync(join(root, 'package.json'), 'utf8')
+      const { version, engines } = JSON.parse(manifest) as Record<string, unknown>
+      return JSON.stringify(JSON.stringify({ version, engines }))
     }),
   'src/agent/link/service-definition.ts': withContract,
   'src/raft/transport/service.ts': withContract,

@@ -1,7 +1,6 @@
 /** The list of components of a package, in the format CycloneDX. It has no time and no random part. */
 import { createHash } from 'node:crypto'
 import { version } from '../../src/base/version.ts'
-import type { Runtime } from './runtime.ts'
 
 export interface Component {
   readonly type: 'application' | 'library' | 'platform'
@@ -10,8 +9,7 @@ export interface Component {
   readonly purl?: string
   readonly cpe?: string
   readonly licenses?: readonly [{ readonly expression: string }]
-  readonly externalReferences?: readonly object[]
-  readonly properties?: readonly { readonly name: string; readonly value: string }[]
+  readonly hashes?: readonly [{ readonly alg: string; readonly content: string }]
   /** What it contains. */
   readonly components?: readonly Component[]
 }
@@ -25,27 +23,18 @@ export const npmUrl = (name: string, release: string): string =>
 const noLibraries = new Set(['node', 'modules', 'napi', 'cldr', 'tz', 'unicode'])
 const fullNames: Readonly<Record<string, string>> = { ares: 'c-ares', uv: 'libuv' }
 
-/** `versions` is its `process.versions`. */
-export function runtimeComponent(
-  { archive, platform }: Runtime,
-  versions: Readonly<Record<string, string>>,
-): Component {
-  const url =
-    archive.origin === 'official'
-      ? `https://nodejs.org/dist/v${archive.version}/${archive.name}`
-      : npmUrl(platform.node, archive.version)
-  const hashes = [{ alg: archive.algorithm.replace('sha', 'SHA-'), content: archive.sum }]
+/** `versions` is its `process.versions`, and `program` its file before the build changes it. */
+export function runtimeComponent(versions: NodeJS.ProcessVersions, program: Buffer): Component {
   const libraries = Object.entries(versions).filter(([name, release]) => release && !noLibraries.has(name))
   return {
     type: 'platform',
     name: 'node',
-    version: archive.version,
-    purl: `pkg:generic/node@${archive.version}`,
-    cpe: `cpe:2.3:a:nodejs:node.js:${archive.version}:*:*:*:*:*:*:*`,
+    version: versions.node,
+    purl: `pkg:generic/node@${versions.node}`,
+    cpe: `cpe:2.3:a:nodejs:node.js:${versions.node}:*:*:*:*:*:*:*`,
     licenses: [{ expression: 'MIT' }],
-    externalReferences: [{ type: 'distribution', url, hashes }],
-    properties: [{ name: 'proconsul:origin', value: archive.origin }],
-    components: libraries.map(([name, release]) => ({
+    hashes: [{ alg: 'SHA-256', content: createHash('sha256').update(program).digest('hex') }],
+    components: libraries.map(([name, release = '']) => ({
       type: 'library',
       name: fullNames[name] ?? name,
       version: release,

@@ -6,7 +6,7 @@ import { rolldown } from 'rolldown'
 import { defaultHeapOption } from '../../src/system/application-variables.ts'
 import { minify, withoutUnused } from './bundle.ts'
 import { renameOptionsVariable } from './options-variable.ts'
-import { isForWindows } from './platforms.ts'
+import { isForWindows, ownPlatform } from './platforms.ts'
 import type { Runtime } from './runtime.ts'
 
 const built = join(import.meta.dirname, '../../dist')
@@ -28,18 +28,14 @@ const flagsFor = (isWindows: boolean): string[] => [
   '--',
 ]
 
-/** Writes the executable for Linux or Windows to `output`. `builder` is a Node.js that runs here. */
-export async function makeExecutable(
-  { platform, program }: Runtime,
-  builder: string,
-  output: string,
-): Promise<void> {
+/** Writes the executable for Linux or Windows to `output`. */
+export async function makeExecutable({ platform, program }: Runtime, output: string): Promise<void> {
   const work = `${output}.build`
   const executable = join(work, 'node')
   mkdirSync(work, { recursive: true })
   copyFileSync(program, executable)
   const isWindows = isForWindows(platform)
-  const isOurs = program === builder && !isWindows
+  const isOurs = platform === ownPlatform && !isWindows
   if (!isWindows) prepareForLinux(executable, isOurs)
   const modules = globSync(join(built, '*.js')).toSorted()
   const compile = join(import.meta.dirname, 'compile.ts')
@@ -67,7 +63,7 @@ export async function makeExecutable(
     },
   }
   writeFileSync(join(work, 'settings.json'), JSON.stringify(settings))
-  execFileSync(builder, ['--build-sea', 'settings.json'], { ...quietly, cwd: work })
+  execFileSync(process.execPath, ['--build-sea', 'settings.json'], { ...quietly, cwd: work })
   rmSync(work, { recursive: true })
 }
 

@@ -6,11 +6,12 @@ import { copyManual } from './manual.ts'
 
 const root = join(import.meta.dirname, '../..')
 const needed = ['name', 'version', 'description', 'license', 'type', 'engines', 'bin', 'exports']
+const launchers = ['bin/proconsul', 'bin/windows.mjs', 'bin/check-node.mjs']
 
-/** The libraries are bundled, so npm only needs to install Node.js. */
+/** The libraries are bundled, so the package has no dependencies. */
 export function copyProgram(folder: string, additions: object = {}): void {
   const built = readdirSync(join(root, 'dist')).map((name) => join('dist', name))
-  for (const file of ['LICENSE', 'README.md', 'bin/proconsul', 'bin/windows.mjs', ...built]) {
+  for (const file of ['LICENSE', 'README.md', ...launchers, ...built]) {
     mkdirSync(dirname(join(folder, file)), { recursive: true })
     copyFileSync(join(root, file), join(folder, file))
   }
@@ -20,10 +21,10 @@ export function copyProgram(folder: string, additions: object = {}): void {
   writeFileSync(join(folder, 'package.json'), `${JSON.stringify({ ...ours, ...additions }, undefined, 2)}\n`)
 }
 
-/** Writes `proconsul-VERSION.tgz` to the folder `output`. `optionalDependencies` are the packages of Node.js. */
-export function makeNpmPackage(output: string, optionalDependencies: Readonly<Record<string, string>>): void {
+/** Writes `proconsul-VERSION.tgz` to the folder `output`. */
+export function makeNpmPackage(output: string): void {
   const folder = join(output, 'npm')
-  copyProgram(folder, { optionalDependencies, scripts: { preinstall: 'node bin/preinstall.mjs' } })
+  copyProgram(folder, { scripts: { preinstall: 'node bin/preinstall.mjs' } })
   copyFileSync(join(import.meta.dirname, 'preinstall.mjs'), join(folder, 'bin/preinstall.mjs'))
   pack(folder, output)
   rmSync(folder, { recursive: true })

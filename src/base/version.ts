@@ -3,10 +3,16 @@ import { readFileSync } from 'node:fs'
 /** The Consul release that we are compatible with. Clients and tools check this version. */
 export const consulVersion = '1.22.0'
 
+const manifest = JSON.parse(readFileSync(new URL('../../package.json', import.meta.url), 'utf8')) as {
+  readonly version: string
+  readonly engines: { readonly node: string }
+}
+
 /** The version of Proconsul. */
-export const version: string = (
-  JSON.parse(readFileSync(new URL('../../package.json', import.meta.url), 'utf8')) as { version: string }
-).version
+export const version: string = manifest.version
+
+/** The oldest Node.js that Proconsul runs on. */
+export const minimumNodeVersion: string = manifest.engines.node.replace('>=', '')
 
 /** Web application firewalls reject requests without a user agent. */
 export const userAgent = `proconsul/${version}`

@@ -2,7 +2,7 @@
 x-agent: &agent
   build:
     network: host
-    args: [BASE, PROCONSUL_NODE_FROM=npm]
+    args: [BASE]
 
 services:
   consul-1: *agent

@@ -1,7 +1,7 @@
 /** Every way to install Proconsul, each on a file system that has neither the clone nor what it brings. */
 import { execFileSync } from 'node:child_process'
 import { cpSync, mkdirSync, realpathSync } from 'node:fs'
-import { basename, delimiter, join } from 'node:path'
+import { basename, join } from 'node:path'
 import { afterAll, beforeAll, expect, onTestFailed, onTestFinished, test } from 'vitest'
 import type { Component } from '../../scripts/package/components.ts'
 import { AgentProcess, run } from '../support/agent-process.ts'
@@ -14,7 +14,7 @@ import { SimulatedEnvoy } from '../support/simulated-envoy.ts'
 import { call, EchoService } from '../support/tcp-service.ts'
 import { TestCluster } from '../support/test-cluster.ts'
 import { CleanRoot } from './clean-root.ts'
-import { newFolder } from './mirror.ts'
+import { newFolder } from './folders.ts'
 import { Release } from './release.ts'
 
 const project = join(import.meta.dirname, '../..')
@@ -35,19 +35,13 @@ function cleanRoot(packages: readonly string[], files: readonly string[] = []): 
   return root
 }
 
-/** The Node.js and npm that users of this machine have, not those of the project. */
+/** The Node.js and npm of this machine. */
 function addNode(root: CleanRoot): void {
-  const folders = (process.env['PATH'] ?? '')
-    .split(delimiter)
-    .filter((folder) => !folder.includes('node_modules'))
-  const find = (name: string): string =>
-    realpathSync(
-      execFileSync('which', [name], { encoding: 'utf8', env: { PATH: folders.join(delimiter) } }).trim(),
-    )
+  const npm = realpathSync(execFileSync('which', ['npm'], { encoding: 'utf8' }).trim())
   const lib = join(root.folder, 'usr/local/lib')
   mkdirSync(lib, { recursive: true })
-  cpSync(find('node'), join(root.folder, 'usr/local/bin/node'))
-  cpSync(join(find('npm'), '../..'), join(lib, 'npm'), { recursive: true })
+  cpSync(process.execPath, join(root.folder, 'usr/local/bin/node'))
+  cpSync(join(npm, '../..'), join(lib, 'npm'), { recursive: true })
   root.run(
     'ln -s ../lib/npm/bin/npm-cli.js /usr/local/bin/npm; ln -s ../lib/npm/bin/npx-cli.js /usr/local/bin/npx',
   )
@@ -135,7 +129,7 @@ function expectNotices(list: string, licences: string): void {
   const { bomFormat, components } = JSON.parse(list) as { bomFormat: string; components: Component[] }
   const [node, ...libraries] = components
   expect(bomFormat).toBe('CycloneDX')
-  expect(node).toMatchObject({ name: 'node', version: process.versions.node, properties: [{ value: 'npm' }] })
+  expect(node).toMatchObject({ name: 'node', version: process.versions.node })
   expect(node?.components).toContainEqual({
     type: 'library',
     name: 'openssl',
@@ -196,7 +190,8 @@ test('the Debian package brings a user, settings and a service, and only purging
 test('npm installs the packed project', async () => {
   const root = cleanRoot([], [release.file('proconsul-[0-9]*.tgz')])
   addNode(root)
-  root.run('npm install --global /root/*.tgz')
+  root.run('npm install --global --offline /root/*.tgz')
+  expect(root.run('find /usr/local/lib/node_modules -name node -not -type d')).toBe('')
   await survivesItsLeader(root, '/usr/local/bin/proconsul')
 })
 
@@ -209,9 +204,7 @@ test('programs import the packed project, and run an agent themselves', () => {
     const agent = await startAgent()
     console.log((await fetch(agent.address + '/v1/status/leader')).status)
     await agent.stop()`
-  expect(root.run(`cd /root/app; node_modules/node-*/bin/node --input-type=module -e "${program}"`)).toBe(
-    '200\n',
-  )
+  expect(root.run(`cd /root/app; node --input-type=module -e "${program}"`)).toBe('200\n')
 })
 
 test('npm installs the project from git, and npx runs it', async () => {
@@ -225,6 +218,7 @@ test('npm installs the project from git, and npx runs it', async () => {
   root.run(
     'mkdir /root/app; cd /root/app; npm init -y; npm install git+file:///root/source; rm -r /root/source',
   )
+  expect(root.run('find /root/app -name node -not -type d')).toBe('')
   expect(root.run('cd /root/app; npx proconsul version')).toMatch(/^Proconsul v/)
   expect(root.run('ls /root/app/node_modules/proconsul/docs/reference')).toContain('recovery.md')
   await servesAlone(root, '/root/app/node_modules/.bin/proconsul')

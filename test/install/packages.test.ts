@@ -1,10 +1,13 @@
 /** The scripts and the unit of the Debian package, with a stand-in for the program. */
-import { readFileSync, writeFileSync } from 'node:fs'
+import { execFileSync } from 'node:child_process'
+import { readFileSync, utimesSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { addonFor } from '../../scripts/package/addon-names.ts'
 import { makeDebianPackage } from '../../scripts/package/debian.ts'
+import { makeZip } from '../../scripts/package/reproducible.ts'
 import { CleanRoot } from './clean-root.ts'
+import { newFolder, writeFiles } from './folders.ts'
 
 test('an upgrade works after the settings were renamed, and a reload needs no other package', () => {
   const root = new CleanRoot(['passwd', 'libatomic1', 'libstdc++6'])
@@ -29,4 +32,30 @@ test('a system without a storage library is told so', () => {
   expect(addonFor('linux', 'x64', true)).toBe('linux-x64-musl.node')
   expect(addonFor('darwin', 'arm64', false)).toBe('darwin.node')
   expect(() => addonFor('linux', 'arm64', true)).toThrow('servers cannot run on linux-arm64-musl')
+})
+
+test('archives and Debian packages do not show when their files were written, or in which order', () => {
+  vi.stubEnv('SOURCE_DATE_EPOCH', '1700000000')
+  onTestFinished(() => void vi.unstubAllEnvs())
+  const [first, second] = [
+    ['a', 'b/c', 'd'],
+    ['d', 'b/c', 'a'],
+  ].map((names, at) => {
+    const folder = newFolder()
+    writeFiles(join(folder, 'in'), Object.fromEntries(names.map((name) => [name, name])))
+    const file = join(folder, 'in/a')
+    utimesSync(file, at * 1e9, at * 1e9)
+    makeZip(join(folder, 'out.zip'), join(folder, 'in'))
+    const contents = { version: '1', architecture: 'all', executable: file, licences: file, components: file }
+    makeDebianPackage(join(folder, 'out.deb'), contents)
+    const listing = execFileSync('dpkg-deb', ['--contents', join(folder, 'out.deb')], { encoding: 'utf8' })
+    expect(
+      listing
+        .trim()
+        .split('\n')
+        .filter((line) => !line.includes(' 2023-11-1')),
+    ).toEqual([])
+    return ['out.zip', 'out.deb'].map((name) => readFileSync(join(folder, name), 'hex'))
+  })
+  expect(first).toEqual(second)
 })

@@ -7,7 +7,6 @@ import { promisify } from 'node:util'
 import { exclusively } from '../support/port-lock.ts'
 
 const project = join(import.meta.dirname, '../..')
-const architecture = process.arch === 'x64' ? 'amd64' : 'arm64'
 
 /** A copy, because the build of another test file empties `release/`. */
 export class Release {
@@ -18,10 +17,8 @@ export class Release {
     const copy = (folder: string): void => cpSync(folder, this.#folder, { recursive: true })
     const earlier = process.env['RELEASE_DIR']
     if (earlier !== undefined) return copy(earlier)
-    const order = ['run', 'release', '--silent', '--', `linux_${architecture}`]
-    const env = { ...process.env, PROCONSUL_NODE_FROM: 'npm' }
     await exclusively('sdk/dist', async () => {
-      await promisify(execFile)('npm', order, { cwd: project, env })
+      await promisify(execFile)('npm', ['run', 'release', '--silent'], { cwd: project })
       copy(join(project, 'release'))
     })
   }

@@ -9,10 +9,7 @@ test.runIf(canRunNode)(
   'the chart and examples/kubernetes.yaml work on a whole node',
   { timeout: 2_400_000 },
   async () => {
-    const env = { ...process.env, PROCONSUL_NODE_FROM: 'npm' }
-    const { stdout } = await promisify(execFile)(process.execPath, [join(import.meta.dirname, 'main.ts')], {
-      env,
-    })
+    const { stdout } = await promisify(execFile)(process.execPath, [join(import.meta.dirname, 'main.ts')])
     console.log(stdout)
     expect(stdout).toContain('ok: the example runs')
   },

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { changed, type Change } from './mutate.ts'
 
 const root = join(import.meta.dirname, '../..')
-const copied = ['src', 'sdk/src', 'test', 'package.json', 'tsconfig.json', 'vitest.config.ts']
+const copied = ['bin', 'src', 'sdk/src', 'test', 'package.json', 'tsconfig.json', 'vitest.config.ts']
 /** Longer than any test file takes, unless the bug keeps it from ending. */
 const testsMsMax = 300_000
 

@@ -1,23 +1,20 @@
 /** Builds the bundle that users install, once for each run. Agents start from it in half the time. */
 import { execFileSync } from 'node:child_process'
-import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdtempSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { AgentProcess } from './agent-process.ts'
 import { claimNet } from './loopback-net.ts'
 
 const root = join(import.meta.dirname, '../..')
 
-/**
- * Bundles the sources in `project`, and returns the command. `folder` must be in node_modules, where the launcher finds the
- * Node.js of this project, as it does in an installed package.
- */
+/** Bundles the sources in `project` into `folder`, and returns the command. */
 export function buildBundle(project: string, folder: string): string {
   const program = join(folder, 'bin/proconsul')
   execFileSync(process.execPath, [join(project, 'scripts/build.ts'), join(folder, 'dist')], {
     stdio: 'inherit',
   })
   cpSync(join(project, 'bin/proconsul'), program)
-  writeFileSync(join(folder, 'package.json'), '{ "type": "module" }')
+  cpSync(join(project, 'package.json'), join(folder, 'package.json'))
   return program
 }
 

@@ -117,5 +117,5 @@ test('a TLS server without a reachable context is an error that names the remedy
   const server = createTlsServer()
   allowPartialTrustChain(server)
   Reflect.deleteProperty(server, '_sharedCreds')
-  expect(() => allowPartialTrustChain(server)).toThrow('use the Node.js that Proconsul ships with')
+  expect(() => allowPartialTrustChain(server)).toThrow('update Proconsul, or go back to an earlier Node.js')
 })

@@ -15,14 +15,11 @@ import {
 import { Resolver } from 'node:dns/promises'
 import { connect } from 'node:net'
 import { join } from 'node:path'
-import { platformNamed } from '../../scripts/package/platforms.ts'
-import { projectSources } from '../../scripts/package/runtime.ts'
-import { Runtimes } from '../../scripts/package/runtimes.ts'
 import { AgentProcess } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
 import { Wine, type WindowsProcess } from './wine.ts'
 
-const wineRoot = process.argv[2] ?? ''
+const [wineRoot = '', nodeFolder = ''] = process.argv.slice(2)
 const wine = new Wine(wineRoot)
 const released = (pattern: string): string =>
   globSync(join(import.meta.dirname, '../../release', pattern))[0] ?? pattern
@@ -116,9 +113,7 @@ await step('three servers on Linux, and a new Windows', async () => {
     wine.fileOf('C:\\Program Files\\Proconsul'),
   ])
   for (const folder of ['C:\\node', 'C:\\my checks']) mkdirSync(wine.fileOf(folder))
-  // The release has left its archive in the cache.
-  const runtime = await new Runtimes(projectSources()).get(platformNamed('windows_amd64'))
-  copyFileSync(runtime.program, wine.fileOf(node))
+  copyFileSync(join(nodeFolder, 'node.exe'), wine.fileOf(node))
   wine.write('C:\\listen.js', [
     "require('net').createServer((socket) => socket.on('error', () => {})).listen(process.argv[2], '127.0.0.1')",
   ])
@@ -295,8 +290,7 @@ await step('the npm package runs agent -dev, with DNS on all addresses', async (
   cpSync(join(npm, '../..'), wine.fileOf('C:\\node\\npm'), { recursive: true })
   copyFileSync(released('proconsul-[0-9]*.tgz'), wine.fileOf('C:\\proconsul.tgz'))
   const variables = { WINEPATH: 'C:\\node', ...environment }
-  // Without a network, the package runs on the Node.js that installs it.
-  const install = 'install --global --prefix=C:\\npm --offline --omit=optional C:\\proconsul.tgz'.split(' ')
+  const install = 'install --global --prefix=C:\\npm --offline C:\\proconsul.tgz'.split(' ')
   await wine.run([node, 'C:\\node\\npm\\bin\\npm-cli.js', ...install], { environment: variables })
   const proconsul = ['cmd', '/c', 'C:\\npm\\proconsul.cmd']
   const dev = await startAgent([...proconsul, 'agent', '-dev', '-client', '0.0.0.0'], variables)

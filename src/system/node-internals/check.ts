@@ -1,6 +1,6 @@
 /**
- * This directory contains all uses of Node.js internals. Any release may change them, and Proconsul can run on a newer one than it ships
- * with, so each agent checks them at start-up. `tls-server.ts` checks its own when a listener opens, and the callers of `libc.ts` have fallbacks.
+ * This directory contains all uses of Node.js internals. Any release may change them, and Proconsul can run on a newer one than it was
+ * tested with, so each agent checks them at start-up. `tls-server.ts` checks its own when a listener opens, and the callers of `libc.ts` have fallbacks.
  */
 import { createServer } from 'node:http'
 import { Socket } from 'node:net'
@@ -11,7 +11,8 @@ import { handleOf, rawSocketOf } from './sockets.ts'
 /** Warnings for the log; empty if this Node.js has everything. */
 export function checkNodeInternals(): readonly string[] {
   return effectsOrFailure().map(
-    (effect) => `on Node.js ${process.version}, ${effect}; use the Node.js that Proconsul ships with`,
+    (effect) =>
+      `on Node.js ${process.version}, ${effect}; update Proconsul, or go back to an earlier Node.js`,
   )
 }
 

@@ -13,7 +13,7 @@ export function allowPartialTrustChain(server: Server): void {
   const { _sharedCreds: shared } = server as ServerInternals
   if (!shared?.context?.setAllowPartialTrustChain)
     throw new Error(
-      `TLS servers do not work on Node.js ${process.version}; use the Node.js that Proconsul ships with`,
+      `TLS servers do not work on Node.js ${process.version}; update Proconsul, or go back to an earlier Node.js`,
     )
   shared.context.setAllowPartialTrustChain()
 }
