@@ -7,7 +7,7 @@
  *     npm run wine -- --built      uses what is in `release/`
  */
 import { execFileSync, spawnSync } from 'node:child_process'
-import { existsSync, writeFileSync } from 'node:fs'
+import { existsSync, rmSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
 import { licenceOfInstallation } from '../../scripts/package/runtime.ts'
@@ -30,6 +30,7 @@ function nodeFromCondaForge(): string {
   if (existsSync(licence)) return folder
   const create = ['create', '--yes', '--quiet', '--no-deps', '--platform=win-64', '--channel=conda-forge']
   if (spawnSync('micromamba', [...create, `--prefix=${folder}`, `nodejs=${version}`], options).status !== 0) {
+    rmSync(folder, { recursive: true, force: true })
     console.error(`micromamba could not install Node.js ${version} for win-64 from conda-forge.`)
     console.error(
       `Unpack node-v${version}-win-x64.zip from https://nodejs.org, and run: npm run wine -- --node=DIR`,
