@@ -21,6 +21,18 @@ export class BoundedMap<Key, Value> extends Map<Key, Value> {
     return this
   }
 
+  /** The inherited method would insert without calling `set`, and so ignore the limits. */
+  override getOrInsertComputed(key: Key, compute: (key: Key) => Value): Value {
+    if (this.has(key)) return this.get(key) as Value
+    const value = compute(key)
+    this.set(key, value)
+    return value
+  }
+
+  override getOrInsert(key: Key, value: Value): Value {
+    return this.getOrInsertComputed(key, () => value)
+  }
+
   override delete(key: Key): boolean {
     if (this.has(key)) this.bytes -= this.#bounds.memory?.bytesOf(key, this.get(key) as Value) ?? 0
     return super.delete(key)

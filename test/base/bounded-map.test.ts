@@ -19,3 +19,13 @@ test('the bytes follow each replacement and removal, and stay within their limit
   map.set('c', 'xxxx').delete('b')
   expect([map.bytes, [...map.keys()]]).toEqual([4, ['c']])
 })
+
+test('entries that a lookup inserts count towards the limits', () => {
+  const map = new BoundedMap<string, string>({
+    memory: { bytesOf: (_, text) => text.length, bytesMax: () => 5 },
+  })
+  expect(map.getOrInsert('a', 'xxx')).toBe('xxx')
+  expect(map.getOrInsertComputed('a', () => 'other')).toBe('xxx')
+  expect(map.getOrInsertComputed('b', (key) => key.repeat(4))).toBe('bbbb')
+  expect([map.bytes, [...map.keys()]]).toEqual([4, ['b']])
+})
