@@ -83,7 +83,7 @@ function isChanged(name: string, code: string): boolean {
   const changes = [
     String.raw`${start}${member}+!?(?:\+\+|--| (?:[-+*|&?]*)= )`,
     String.raw`(?:\+\+|--|delete |Object\.assign\()${start}\b`,
-    String.raw`${start}${member}*\.(?:add|set|delete|clear|push|pop|shift|unshift|splice)\(`,
+    String.raw`${start}${member}*\.(?:add|set|getOrInsert\w*|delete|clear|push|pop|shift|unshift|splice)\(`,
   ]
   return new RegExp(changes.join('|')).test(code)
 }
@@ -125,6 +125,7 @@ test.each([
   'const x = { last: 0 }; const next = () => ++x.last',
   'const x = {}; function keep(key) { x[key] ??= 1 }',
   'const x = new Set([1]); const keep = () => x.add(2)',
+  'const x = new Map([[1, 1]]); const keep = () => x.getOrInsert(2, 2)',
   'class A { static x = 0 }',
 ])('%s is state', (code) => expect(moduleState(code)).toEqual(['x']))
 

@@ -37,8 +37,7 @@ export class RuleTable {
   /** The deciding rule for all names that begin with `prefix`: any rule that denies one of them decides. */
   forAllBelow(access: Access, prefix: string): Rule | undefined {
     if (prefix !== '') return this.#weakestBelow(access, prefix)
-    if (!this.#forAll.has(access)) this.#forAll.set(access, this.#weakestBelow(access, prefix))
-    return this.#forAll.get(access)
+    return this.#forAll.getOrInsertComputed(access, () => this.#weakestBelow(access, prefix))
   }
 
   /** The deciding rule for whether any name is allowed: any rule that allows one decides. */

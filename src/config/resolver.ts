@@ -44,7 +44,6 @@ export class Resolver {
   #resolve(part: Field | Section): unknown {
     if (!isField(part))
       return Object.fromEntries(Object.entries(part).map(([name, inner]) => [name, this.#resolve(inner)]))
-    if (!this.#resolved.has(part)) this.#resolved.set(part, part.resolve(this))
-    return this.#resolved.get(part)
+    return this.#resolved.getOrInsertComputed(part, () => part.resolve(this))
   }
 }

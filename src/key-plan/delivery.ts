@@ -52,7 +52,7 @@ export function deliveryOf(
     if (services.size === 0) unread.push(key)
     for (const service of services) reading.add(service)
     for (const service of services.difference(provenBy(readers, instancesOf)))
-      unproven.set(service, [...(unproven.get(service) ?? []), key])
+      unproven.getOrInsert(service, []).push(key)
   }
   return { receivers: receivers.size, outdated: outdated.size, unread, unproven, reading }
 }

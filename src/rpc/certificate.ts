@@ -114,10 +114,10 @@ const contents = new WeakMap<X509Certificate, x509.TBSCertificate>()
 
 /** All callers share the result, so none may change it. */
 export function contentOf(certificate: X509Certificate): x509.TBSCertificate {
-  const content =
-    contents.get(certificate) ?? AsnConvert.parse(certificate.raw, x509.Certificate).tbsCertificate
-  contents.set(certificate, content)
-  return content
+  return contents.getOrInsertComputed(
+    certificate,
+    () => AsnConvert.parse(certificate.raw, x509.Certificate).tbsCertificate,
+  )
 }
 
 /**

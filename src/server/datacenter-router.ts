@@ -152,9 +152,7 @@ export class DatacenterRouter {
   }
 
   #stampsFor(datacenter: string): Stamps {
-    const stamps = this.#stamps.get(datacenter) ?? new Stamps(() => this.#commits.get(datacenter))
-    this.#stamps.set(datacenter, stamps)
-    return stamps
+    return this.#stamps.getOrInsertComputed(datacenter, () => new Stamps(() => this.#commits.get(datacenter)))
   }
 
   /**

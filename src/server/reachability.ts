@@ -110,13 +110,11 @@ export class Reachability {
    * their connection at once. Behind a firewall that rejects packets, that connection is silent.
    */
   #isLinkSilent({ address }: ServerMember, datacenter: string): Promise<boolean> {
-    const isSilent =
-      this.#linkProbes.get(address) ??
+    return this.#linkProbes.getOrInsertComputed(address, () =>
       this.#sendProbe(this.#parts.link, address, datacenter)
         .then(() => false, isSilence)
-        .finally(() => this.#linkProbes.delete(address))
-    this.#linkProbes.set(address, isSilent)
-    return isSilent
+        .finally(() => this.#linkProbes.delete(address)),
+    )
   }
 
   #probe(server: ServerMember, datacenter: string): Promise<boolean> {

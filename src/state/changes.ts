@@ -38,9 +38,7 @@ export class Changes {
   readonly #removals = new Map<string, History<Removal>>()
 
   removalsFrom(table: string): History<Removal> {
-    const history = this.#removals.get(table) ?? new History()
-    this.#removals.set(table, history)
-    return history
+    return this.#removals.getOrInsertComputed(table, () => new History())
   }
 
   /** Called after a snapshot was restored, since nothing is known about the changes before it. */

@@ -64,9 +64,7 @@ export class SharedQueries {
     const name = foldCase(service)
     const peer = this.#peers.get(name)
     if (peer === undefined) return undefined
-    let query = this.#queries.get(name)
-    if (!query) this.#queries.set(name, (query = this.#declared.instances(this.#state, peer, name)))
-    return query
+    return this.#queries.getOrInsertComputed(name, () => this.#declared.instances(this.#state, peer, name))
   }
 
   /** The queries of all listed names, or only that of `service` if it is listed. */
@@ -207,7 +205,7 @@ function difference(
     ...changed.map((each) => ({ ...markOf(each), after: each })),
     ...removed.map((each) => ({ ...markOf(each), after: undefined })),
   ]
-  differences.set(after, (differences.get(after) ?? new WeakMap()).set(before, { index, value }))
+  differences.getOrInsertComputed(after, () => new WeakMap()).set(before, { index, value })
   return value
 }
 

@@ -12,8 +12,7 @@ const jobs = processLocal(() => new Map<object, Job>())
 
 /** Reserves `bytes` more for the list. Returns a promise if it must wait for them. */
 export function growList(list: object, bytes: number): Promise<void> | undefined {
-  const job = jobs.get(list) ?? { bytes: 0 }
-  jobs.set(list, job)
+  const job = jobs.getOrInsert(list, { bytes: 0 })
   if (admit(job, bytes)) return undefined
   return new Promise((resume) => (job.waiting = { bytes, resume }))
 }

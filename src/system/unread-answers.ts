@@ -18,8 +18,7 @@ export function holdAnswer(client: string, answer: Buffer | AsyncIterable<Buffer
   const [key, bytes] = Buffer.isBuffer(answer) ? [answer, answer.length] : [{}, streamBytes]
   const release = bodies.get(key)?.release ?? memory.reserve('answers', bytes, !answersByClient.has(client))
   if (release instanceof Error) return release
-  const body = bodies.get(key) ?? { readers: 0, release }
-  bodies.set(key, body)
+  const body = bodies.getOrInsert(key, { readers: 0, release })
   body.readers++
   count(client, 1)
   // The caller may keep the result for longer than the body.

@@ -97,9 +97,7 @@ const looks: readonly Look[] = ['critical', 'warning', 'unknown', 'passing']
 const known: WeakMap<Graph, Calls> = new WeakMap()
 
 export function callsOf(graph: Graph): Calls {
-  const calls = known.get(graph) ?? new Calls(graph)
-  known.set(graph, calls)
-  return calls
+  return known.getOrInsertComputed(graph, () => new Calls(graph))
 }
 
 export class Calls {
@@ -134,11 +132,9 @@ export class Calls {
     const state = stateOf(vertex)
     if (state === undefined || state === 'absent') return undefined
     const { sidecars = sidecarState(vertex), isOutdated } = this.#facts.get(vertex) ?? {}
-    const verdict =
-      this.#verdicts.get(vertex) ??
-      serviceVerdict({ state, sidecars, isOutdated, hidden, failingCalls: this.failingCallsOf(ID) })
-    this.#verdicts.set(vertex, verdict)
-    return verdict
+    return this.#verdicts.getOrInsertComputed(vertex, () =>
+      serviceVerdict({ state, sidecars, isOutdated, hidden, failingCalls: this.failingCallsOf(ID) }),
+    )
   }
 
   /**

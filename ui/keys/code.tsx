@@ -33,10 +33,7 @@ export function CodeLines({ text, format }: { text: string; format: Format | und
   if (!format || text.length > colouredMax) return text
   const lines = text.split('\n')
   if (cache.size > 2 * lines.length) cache.clear()
-  return lines.map((line) => {
-    if (!cache.has(line)) cache.set(line, highlighted(line, patterns[format]))
-    return cache.get(line)
-  })
+  return lines.map((line) => cache.getOrInsertComputed(line, () => highlighted(line, patterns[format])))
 }
 
 function highlighted(line: string, pattern: RegExp): ComponentChildren {

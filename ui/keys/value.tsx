@@ -27,9 +27,7 @@ interface Contents {
 const decoded = new WeakMap<Encoded, Contents>()
 
 export function contentsOf(record: Encoded): Contents {
-  const contents = decoded.get(record) ?? decode(record)
-  decoded.set(record, contents)
-  return contents
+  return decoded.getOrInsertComputed(record, decode)
 }
 
 /** The value with the line endings that a text field uses. */

@@ -132,10 +132,9 @@ function useTargets(upstreams: readonly Upstream[]): Map<string, Target> {
   for (const [at, upstream] of names.entries()) {
     const chain = current(chains[at])?.Chain
     for (const name of chain ? servicesOf(chain) : [upstream]) {
-      const target: Target = targets.get(name.toLowerCase()) ?? { name, via: new Set() }
+      const target = targets.getOrInsertComputed(name.toLowerCase(), () => ({ name, via: new Set() }))
       target.via.add(upstream)
       target.isUnresolved ||= !chain && chains[at]?.status !== 'pending'
-      targets.set(name.toLowerCase(), target)
     }
   }
   return targets

@@ -38,9 +38,9 @@ export class LeaderProbes {
 
   probe(server: ServerMember): Promise<ProbeResult> {
     const { address } = server
-    const probe = this.#probes.get(address) ?? this.#send(server).finally(() => this.#probes.delete(address))
-    this.#probes.set(address, probe)
-    return probe
+    return this.#probes.getOrInsertComputed(address, () =>
+      this.#send(server).finally(() => this.#probes.delete(address)),
+    )
   }
 
   /** The first of these servers that names a leader. */

@@ -45,11 +45,9 @@ export class WatchRunner {
   }
 
   #followIn(namedNamespace: string | undefined): Follow {
-    const follow =
-      this.#follows.get(namedNamespace) ??
-      createFollow({ ...this.#parts, handler: (request) => this.#parts.api({ ...request, namedNamespace }) })
-    this.#follows.set(namedNamespace, follow)
-    return follow
+    return this.#follows.getOrInsertComputed(namedNamespace, () =>
+      createFollow({ ...this.#parts, handler: (request) => this.#parts.api({ ...request, namedNamespace }) }),
+    )
   }
 
   #start(watch: Watch, cancellation: Cancellation): Promise<void> {

@@ -95,9 +95,7 @@ export class Telemetry implements Metrics {
 
   meter(name: MeterName, labels: Labels = {}): Meter {
     const key = [name, ...Object.values(labels)].join(' ')
-    const series = this.#series.get(key) ?? new Series(name, labels)
-    this.#series.set(key, series)
-    return series
+    return this.#series.getOrInsertComputed(key, () => new Series(name, labels))
   }
 
   gauge(name: GaugeName, read: () => number | undefined, neutral?: () => number): void {
@@ -111,8 +109,7 @@ export class Telemetry implements Metrics {
   /** Includes the value of another namespace in a gauge, until the returned function is called. */
   addToGauge(name: GaugeName, read: Gauge['read']): () => void {
     if (!this.#gauges.has(name)) this.gauge(name, () => undefined)
-    const others = this.#ofNamespaces.get(name) ?? new Set()
-    this.#ofNamespaces.set(name, others.add(read))
+    const others = this.#ofNamespaces.getOrInsertComputed(name, () => new Set()).add(read)
     return () => void others.delete(read)
   }
 

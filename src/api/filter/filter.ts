@@ -78,13 +78,8 @@ function withBudget({ form, test }: Compiled): Filter {
 }
 
 function cached(expression: string, fields: Fields): Compiled {
-  const known = compiled.get(fields) ?? new BoundedMap<string, Compiled>({ countMax: compiledMax })
-  compiled.set(fields, known)
-  const filter = known.get(expression)
-  if (filter) return filter
-  const fresh = compileFilter(expression, fields)
-  known.set(expression, fresh)
-  return fresh
+  const known = compiled.getOrInsertComputed(fields, () => new BoundedMap({ countMax: compiledMax }))
+  return known.getOrInsertComputed(expression, () => compileFilter(expression, fields))
 }
 
 function compileFilter(expression: string, fields: Fields): Compiled {

@@ -18,12 +18,8 @@ const compress = promisify(gzip)
 const compressed = processLocal(() => new WeakMap<Buffer, Promise<Buffer>>())
 
 export function gzipped(body: Buffer): Promise<Buffer> {
-  const known = compressed.get(body)
-  if (known) return known
   const job = (): Promise<Buffer> => compress(body, { level }).then(ownBytes)
-  const fresh = body.length <= shortBytesMax ? job() : threads.run(job)
-  compressed.set(body, fresh)
-  return fresh
+  return compressed.getOrInsertComputed(body, () => (body.length <= shortBytesMax ? job() : threads.run(job)))
 }
 
 /** Reads the next chunk of `text` only when the compressed bytes of the previous one have been consumed. */

@@ -152,8 +152,7 @@ export async function tagsOn(
       for (const service of place.services) {
         yield
         if (!isWanted(place, service)) continue
-        const tags = found.get(service.name) ?? new Set()
-        found.set(service.name, tags)
+        const tags = found.getOrInsertComputed(service.name, () => new Set())
         for (const tag of service.tags) tags.add(tag)
       }
     }

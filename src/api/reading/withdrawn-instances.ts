@@ -41,12 +41,10 @@ export function failingWithdrawn(answer: readonly ServiceInstance[]): readonly S
   return answer.map((instance) => {
     if (!asPassing(instance).isWithdrawn) return instance
     const { protectedAs: _, ...unprotected } = instance
-    const shown = failing.get(instance) ?? {
+    return failing.getOrInsertComputed(instance, () => ({
       ...unprotected,
       checks: [...instance.checks, weightCheckOf(instance)],
-    }
-    failing.set(instance, shown)
-    return shown
+    }))
   })
 }
 

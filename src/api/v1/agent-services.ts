@@ -217,12 +217,10 @@ async function maintain(
 const contentHashes = new WeakMap<ServiceData, string>()
 
 function contentHash(service: ServiceData): string {
-  const hash =
-    contentHashes.get(service) ??
+  return contentHashes.getOrInsertComputed(service, () =>
     createHash('sha256')
       .update(JSON.stringify(agentServiceJson(service, '')))
       .digest('hex')
-      .slice(0, 16)
-  contentHashes.set(service, hash)
-  return hash
+      .slice(0, 16),
+  )
 }

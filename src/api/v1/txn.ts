@@ -31,9 +31,7 @@ export const operationsMax = 128
 const bodies = new WeakMap<Buffer, TransactionBody>()
 
 function bodyOf({ body }: Pick<ApiRequest, 'body'>): TransactionBody {
-  const known = bodies.get(body) ?? readTransaction(body)
-  bodies.set(body, known)
-  return known
+  return bodies.getOrInsertComputed(body, readTransaction)
 }
 
 /** Reads are far shorter. The leader checks the size of such a body before anybody decodes it. */

@@ -202,7 +202,7 @@ export class Conversion {
   #addRegistration(fields: Fields): void {
     const { Service, Check } = fields
     const found = node.read(fields)
-    const host = this.#hostOf(found.name)
+    const host = this.#hosts.getOrInsert(topics.foldCase(found.name), [])
     if (host.length === 0) {
       host.push([kinds.node, found])
       this.#topics.add(topics.nodeTopic(found.name))
@@ -226,14 +226,6 @@ export class Conversion {
       const host = this.#hosts.get(topics.foldCase(textOf(row['Node'])))
       host?.push([kinds.coordinate, coordinate.read(row['Coord'])])
     }
-  }
-
-  #hostOf(name: string): Frame[] {
-    const known = this.#hosts.get(topics.foldCase(name))
-    if (known) return known
-    const host: Frame[] = []
-    this.#hosts.set(topics.foldCase(name), host)
-    return host
   }
 
   #releaseHosts(): void {

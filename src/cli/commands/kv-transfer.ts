@@ -100,12 +100,11 @@ function withPrefix(entries: readonly Entry[], prefix: string | undefined): read
   const sources = new Map<string, string>()
   return entries.map((entry) => {
     const key = `${withoutTrailing(prefix, '/')}/${entry.key.replace(/^\/+/, '')}`
-    const other = sources.get(key) ?? entry.key
+    const other = sources.getOrInsert(key, entry.key)
     if (other !== entry.key)
       throw new CliError(
         `Error! The keys ${other} and ${entry.key} would both become ${key}; rename one of them; nothing was written`,
       )
-    sources.set(key, entry.key)
     return { ...entry, key }
   })
 }

@@ -115,10 +115,9 @@ class Tally {
   total = 0
 
   add(name: string, bytes: number): void {
-    const row = this.#rows.get(name) ?? { Name: name, Count: 0, Sum: 0 }
+    const row = this.#rows.getOrInsert(name, { Name: name, Count: 0, Sum: 0 })
     row.Count += 1
     row.Sum += bytes
-    this.#rows.set(name, row)
     this.total += bytes
   }
 

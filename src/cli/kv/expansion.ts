@@ -55,9 +55,8 @@ export class Expander {
     for (const key of keys) {
       const start = key.name.indexOf('/', context.application.length)
       const setting = key.name.slice(0, start) + settingOf(key.name.slice(start))
-      const other = this.#origins.get(setting) ?? origin
+      const other = this.#origins.getOrInsert(setting, origin)
       if (other !== origin) return { code: 'set-twice', detail: `${key.name}, as ${other} does` }
-      this.#origins.set(setting, origin)
     }
     const mistake = this.#misplaced(name)
     return {

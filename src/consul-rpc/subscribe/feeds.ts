@@ -31,8 +31,7 @@ export class Feeds {
   readonly #feeds = new Map<string, Feed>()
 
   join(target: string, topic: Topic): Feed {
-    const feed = this.#feeds.get(target) ?? new Feed(topic)
-    this.#feeds.set(target, feed)
+    const feed = this.#feeds.getOrInsertComputed(target, () => new Feed(topic))
     feed.subscribers++
     return feed
   }

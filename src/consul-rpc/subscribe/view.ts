@@ -41,9 +41,7 @@ export class View {
 
   /** The events with all changes since an older view: none, one, or several if there are very many changes. */
   changesSince(older: View): readonly Buffer[] {
-    const events = this.#changes.get(older) ?? this.#encodeChanges(older)
-    this.#changes.set(older, events)
-    return events
+    return this.#changes.getOrInsertComputed(older, () => this.#encodeChanges(older))
   }
 
   #allRows(known: readonly string[] = []): readonly string[] {

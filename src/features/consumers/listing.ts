@@ -119,8 +119,7 @@ function serviceDetails(view: View): (row: Row) => Details | undefined {
   }
   return (row) => {
     const key = `${row.kind} ${row.name}`
-    if (!known.has(key)) known.set(key, find(row))
-    return known.get(key)
+    return known.getOrInsertComputed(key, () => find(row))
   }
 }
 

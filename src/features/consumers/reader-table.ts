@@ -79,7 +79,7 @@ export class ReaderTable {
     this.#newcomers.put(reader)
     if (oldest) this.#promoteOrForget(oldest, nowMs)
     const byName = this.#byKind[reader.kind]
-    byName.set(reader.name, (byName.get(reader.name) ?? new Map<string, Reader>()).set(keyOf(reader), reader))
+    byName.getOrInsertComputed(reader.name, () => new Map()).set(keyOf(reader), reader)
     this.#onNew(reader)
     return reader
   }

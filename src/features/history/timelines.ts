@@ -160,9 +160,7 @@ export class Timelines implements CustomStore {
 
   #set(timeline: Timeline): void {
     const name = foldCase(timeline.node)
-    const known = this.#byNode.get(name)
-    if (known) known.set(timeline.serviceId, timeline)
-    else this.#byNode.set(name, new Map([[timeline.serviceId, timeline]]))
+    this.#byNode.getOrInsertComputed(name, () => new Map()).set(timeline.serviceId, timeline)
     this.#hold(timeline)
   }
 

@@ -91,8 +91,7 @@ export function exportOf(name: string, rows: readonly Row[]): Export {
     const address = endpointAddress(given) ?? given
     const family = address.includes(':') ? 'IPv6' : 'IPv4'
     const key = `${name}.${family.toLowerCase()}-${port}`
-    const group = groups.get(key) ?? { family, port, ready: new Map<string, boolean>() }
-    groups.set(key, group)
+    const group = groups.getOrInsertComputed(key, () => ({ family, port, ready: new Map() }))
     group.ready.set(address, isHealthy || group.ready.get(address) === true)
   }
   const wanted = new Map<string, WantedSlice>()

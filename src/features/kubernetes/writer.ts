@@ -200,8 +200,7 @@ export class Writer {
         continue
       }
       const ending = endings.find((each) => each !== stopped) ?? stopped
-      if (!byEnding.has(ending)) byEnding.set(ending, [])
-      byEnding.get(ending)?.push(removalOf(this.#parts.node, entry))
+      byEnding.getOrInsert(ending, []).push(removalOf(this.#parts.node, entry))
     }
     for (const [ending, changes] of byEnding) await this.#write(changes, ending)
   }

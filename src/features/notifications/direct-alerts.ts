@@ -98,8 +98,7 @@ export class DirectAlerts {
         if (alert.code === code && !alert.hasEnded) Object.assign(alert, { hasEnded: true, dueAtMs: nowMs })
       return
     }
-    const sinceMs = this.#sinceMs.get(code) ?? nowMs
-    this.#sinceMs.set(code, sinceMs)
+    const sinceMs = this.#sinceMs.getOrInsert(code, nowMs)
     // A server that waits to join or form a cluster has no leader either, but does not raise the condition.
     if (nowMs - sinceMs < delaysMs[code] || this.#detailsOf(code) === undefined) return
     this.#mayHaveOrphans ||= code === 'no-leader'
@@ -145,9 +144,7 @@ export class DirectAlerts {
       failures: 0,
       isSending: false,
     }
-    const alert = this.#alerts.get(key) ?? fresh
-    this.#alerts.set(key, alert)
-    return alert
+    return this.#alerts.getOrInsert(key, fresh)
   }
 
   #detailsOf(code: Code): string | undefined {

@@ -57,7 +57,7 @@ export function* countAlerts(
   for (const row of root.table(announcedTable).rows().all()) {
     const namespace = listedIn(row)
     if (!viewer || visiblePart(row, authorizerIn(viewer, namespace)))
-      subjects.set(namespace, (subjects.get(namespace) ?? new Set<string>()).add(subjectKey(row)))
+      subjects.getOrInsertComputed(namespace, () => new Set()).add(subjectKey(row))
     yield
   }
   return new Map(Array.from(subjects, ([namespace, { size }]) => [namespace, size]))

@@ -20,9 +20,9 @@ const namespacesByChanges = new WeakMap<Message['changes'], readonly (string | u
 
 /** Kept for each message, because every delivery asks for the whole queue, which may hold 20,000 changes. */
 function namespacesOf({ changes }: Pick<Message, 'changes'>): readonly (string | undefined)[] {
-  const names = namespacesByChanges.get(changes) ?? [...new Set(changes.map(({ namespace }) => namespace))]
-  namespacesByChanges.set(changes, names)
-  return names
+  return namespacesByChanges.getOrInsertComputed(changes, () => [
+    ...new Set(changes.map(({ namespace }) => namespace)),
+  ])
 }
 
 /** How many of the queued messages are about each namespace. */

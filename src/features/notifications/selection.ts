@@ -129,7 +129,7 @@ export class Selection {
 
   #index(row: Announced): void {
     this.#announced.set(failureKey(row), row)
-    if (!this.#open.get(ownerKey(row))?.push(row)) this.#open.set(ownerKey(row), [row])
+    this.#open.getOrInsert(ownerKey(row), []).push(row)
   }
 
   #criticalOf(owner: Pick<Failure, 'node' | 'serviceName'>): readonly Failure[] {

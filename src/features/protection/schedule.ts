@@ -60,12 +60,10 @@ export class Schedule {
   }
 
   #timersOfInstances(protection: Protection, state: State): readonly Timer[] {
-    const timers = this.#instanceTimers.get(protection) ?? [
+    return this.#instanceTimers.getOrInsertComputed(protection, () => [
       ...ageTimers(protection, state),
       ...windowTimers(protection, state),
-    ]
-    this.#instanceTimers.set(protection, timers)
-    return timers
+    ])
   }
 }
 

@@ -47,8 +47,7 @@ export function checkTemplate(query: PreparedQueryData): void {
 
 function groupsIn(name: string, template: PreparedQueryData['template'], budget: Budget): readonly string[] {
   if (template.regexp === '') return []
-  const pattern = patterns.get(template) ?? compile(template.regexp)
-  patterns.set(template, pattern)
+  const pattern = patterns.getOrInsertComputed(template, () => compile(template.regexp))
   return pattern.groupsIn(name, budget)
 }
 

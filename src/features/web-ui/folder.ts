@@ -27,8 +27,7 @@ export function* entriesOf(
   for (const { key, value, session } of records) {
     const name = key.slice(0, key.indexOf('/', prefix.length) + 1 || undefined)
     if (entries.size === entriesMax && !entries.has(name)) break
-    const entry = entries.get(name) ?? { Key: name, Keys: 0, Bytes: 0, Locks: 0 }
-    entries.set(name, entry)
+    const entry = entries.getOrInsert(name, { Key: name, Keys: 0, Bytes: 0, Locks: 0 })
     entryOfKey.set(key, entry)
     entry.Keys += 1
     entry.Bytes += value?.length ?? 0

@@ -111,8 +111,10 @@ export class PeerSummaries {
         hidden.add(foldCase(service.name))
         continue
       }
-      const summary = services.get(foldCase(service.name)) ?? { Name: service.name, Instances: noCounts() }
-      services.set(foldCase(service.name), summary)
+      const summary = services.getOrInsertComputed(foldCase(service.name), () => ({
+        Name: service.name,
+        Instances: noCounts(),
+      }))
       summary.Instances[status === 'none' ? 'passing' : status]++
     }
     return Array.from(services, ([name, each]) =>

@@ -16,7 +16,7 @@ export class PeerIndex {
   /** Delete a member before its tags change, and add it again afterwards. */
   add(peer: Peer): void {
     const key = this.#keyOf(peer)
-    this.#byKey.set(key, (this.#byKey.get(key) ?? new Set<Peer>()).add(peer))
+    this.#byKey.getOrInsertComputed(key, () => new Set()).add(peer)
   }
 
   delete(peer: Peer): void {

@@ -27,9 +27,9 @@ export class RemoteStates {
   read(node: NodeState): Candidate | undefined {
     const known = this.#roster.get(node.name)
     if (known && isUnchanged(known, node)) return known
-    if (!this.#decoded.has(node))
-      this.#decoded.set(node, this.#parts.context.read({ ...node, node: node.name }))
-    return this.#decoded.get(node)
+    return this.#decoded.getOrInsertComputed(node, () =>
+      this.#parts.context.read({ ...node, node: node.name }),
+    )
   }
 
   liveMembers(nodes: readonly NodeState[]): readonly PoolMember[] {

@@ -97,8 +97,7 @@ function byProfile(documents: readonly SpringDocument[], fileProfile = ''): Map<
       ({ name }) => settingOf(name),
     )
     for (const profile of profilesOf(properties.filter(isCondition), fileProfile)) {
-      const settings: Settings = all.get(profile) ?? new Map()
-      all.set(profile, settings)
+      const settings = all.getOrInsertComputed(profile, () => new Map())
       for (const [setting, later] of own) {
         // In a file, the later document wins. Among keys, a profile always wins, and the rest of a longer
         // list, or another spelling, would stay in effect.

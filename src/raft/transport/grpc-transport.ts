@@ -176,7 +176,7 @@ export class GrpcPeerTransport implements PeerTransport {
     if (from === undefined) return
     const isFirst = stream.metadata.get('lane')[0] !== urgentLane.lane
     if (isFirst) this.#streamEnded(from)
-    this.#incoming.set(from, (this.#incoming.get(from) ?? new Set()).add(stream))
+    this.#incoming.getOrInsertComputed(from, () => new Set()).add(stream)
     stream.on('data', (frame: Frame__Output) => this.#receive(from, stream, frame))
     for (const event of ['end', 'cancelled']) stream.on(event, () => this.#streamEnded(from, stream))
   }

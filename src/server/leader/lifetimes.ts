@@ -32,8 +32,7 @@ export class Lifetimes {
     const { setAt = 0, expiresAt } = period
     if (expiresAt === undefined) return Infinity
     const nowMs = this.#clock.nowMs()
-    const seenAtMs = this.#seenAtMs.get(record) ?? nowMs
-    this.#seenAtMs.set(record, seenAtMs)
+    const seenAtMs = this.#seenAtMs.getOrInsert(record, nowMs)
     const byWallMs = expiresAt - this.#wall.nowMs()
     const isPostponed = byWallMs <= 0 && !this.#wall.isClockTrusted()
     return Math.min(isPostponed ? postponedMs : byWallMs, expiresAt - setAt - (nowMs - seenAtMs))

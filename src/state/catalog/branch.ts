@@ -47,9 +47,7 @@ class Copier {
   }
 
   node(host: Host): Host {
-    const copy = this.#copies.get(host) ?? this.#branch.restoreNode(host.record)
-    this.#copies.set(host, copy)
-    return copy
+    return this.#copies.getOrInsertComputed(host, () => this.#branch.restoreNode(host.record))
   }
 
   service(host: Host, id: string): void {

@@ -115,11 +115,9 @@ export class MeshIndex {
 
   #add(instance: Instance, service: ServiceRecord, name: string, listener?: MeshIndexEvents): void {
     const [slot, behind] = [slotOf(service), destinationSlotOf(service)]
-    const listed = this.#byName.get(name) ?? new OrderedMap()
-    listed.set(slot, instance)
-    this.#byName.set(name, listed)
+    this.#byName.getOrInsertComputed(name, () => new OrderedMap()).set(slot, instance)
     this.#nameAt.set(slot, name)
-    if (behind) this.#sidecars.set(behind, (this.#sidecars.get(behind) ?? new Set()).add(instance))
+    if (behind) this.#sidecars.getOrInsertComputed(behind, () => new Set()).add(instance)
     listener?.move(connectTopic(name), false)
   }
 

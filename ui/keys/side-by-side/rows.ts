@@ -30,9 +30,7 @@ export function* rowsOf(folder: string, columns: readonly Column[]): Steps<reado
   const byKey = new Map<string, (StoredKey | undefined)[]>()
   for (const [at, { keys }] of columns.entries())
     for (const stored of keys) {
-      const found = byKey.get(stored.key) ?? []
-      found[at] = stored
-      byKey.set(stored.key, found)
+      byKey.getOrInsert(stored.key, [])[at] = stored
       yield
     }
   byKey.delete(folder)

@@ -31,10 +31,10 @@ export function shareReads(
 
   const watchFor = ({ read }: Reader): Watch => {
     const key = `${read.index} ${read.key}`
-    let watch = watches.get(key)
-    if (!watch)
-      watches.set(key, (watch = new Watch({ asker, batches, clock, random }, () => watches.delete(key))))
-    return watch
+    return watches.getOrInsertComputed(
+      key,
+      () => new Watch({ asker, batches, clock, random }, () => watches.delete(key)),
+    )
   }
 
   return (request) => {

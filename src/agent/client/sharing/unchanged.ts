@@ -14,12 +14,7 @@ const digests = new WeakMap<Buffer, string>()
 const noBody = Buffer.alloc(0)
 
 export function digestOf(body: Buffer): string {
-  let digest = digests.get(body)
-  if (digest === undefined) {
-    digest = `${body.length}:${hash('sha256', body, 'base64')}`
-    digests.set(body, digest)
-  }
-  return digest
+  return digests.getOrInsertComputed(body, () => `${body.length}:${hash('sha256', body, 'base64')}`)
 }
 
 /** The server's layer. It only sees finished replies, so it cannot skip a barrier or a permission check. */

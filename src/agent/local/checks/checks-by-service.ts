@@ -12,10 +12,7 @@ export class ChecksByService {
   set({ id, serviceId }: Owned, before: Owned | undefined): void {
     const position = (before && this.#positions.get(before.serviceId)?.get(id)) ?? this.#added++
     if (before) this.delete(before)
-    this.#positions.set(
-      serviceId,
-      (this.#positions.get(serviceId) ?? new Map<string, number>()).set(id, position),
-    )
+    this.#positions.getOrInsertComputed(serviceId, () => new Map()).set(id, position)
   }
 
   delete({ id, serviceId }: Owned): void {

@@ -35,9 +35,7 @@ export class SharedIds {
 
   add({ id, serviceId }: CheckData): void {
     const asked = askedId(id, serviceId)
-    const sharers = this.#sharers.get(asked)
-    if (sharers) sharers.add(id)
-    else this.#sharers.set(asked, new Set([id]))
+    this.#sharers.getOrInsertComputed(asked, () => new Set()).add(id)
   }
 
   remove({ id, serviceId }: CheckData): void {

@@ -68,11 +68,9 @@ const contexts = new WeakMap<TlsSettings | readonly string[], SecureContext>()
 
 function contextOf(own: TlsSettings | undefined): SecureContext {
   const source = own ?? getCACertificates('default')
-  const known = contexts.get(source)
-  if (known) return known
-  const context = createTlsContext({ ...(own ? contextOptions(own) : trusting(undefined)), secureOptions })
-  contexts.set(source, context)
-  return context
+  return contexts.getOrInsertComputed(source, () =>
+    createTlsContext({ ...(own ? contextOptions(own) : trusting(undefined)), secureOptions }),
+  )
 }
 
 /** `host` is the expected name in the certificate, unless the options name another. */

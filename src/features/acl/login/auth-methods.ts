@@ -26,9 +26,7 @@ export async function newAuthMethod(
 }
 
 export function authMethodOf(record: AuthMethodRecord, context: AuthMethodContext): Promise<AuthMethod> {
-  const known = inUse.get(record) ?? newAuthMethod(record, context)
-  inUse.set(record, known)
-  return known
+  return inUse.getOrInsertComputed(record, () => newAuthMethod(record, context))
 }
 
 /** Explains why nobody can log in with an `oidc` auth method, including the remedy. */

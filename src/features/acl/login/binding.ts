@@ -32,8 +32,7 @@ export function matchingRules(
     "the binding rule selectors take too long to evaluate for this token's claims; simplify their regular expressions",
   )
   return rules.filter((rule) => {
-    const selector = selectors.get(rule) ?? compileSelector(rule.selector, method.fields)
-    selectors.set(rule, selector)
+    const selector = selectors.getOrInsertComputed(rule, () => compileSelector(rule.selector, method.fields))
     if ('fault' in selector) {
       const sentence = 'a binding rule matches nobody, because its selector is invalid; correct or delete it'
       warn(rule, sentence, { error: selector.fault }, context)
@@ -64,8 +63,7 @@ function warn(
   details: object,
   { clock, log }: AuthMethodContext,
 ): void {
-  const throttle = warnings.get(rule) ?? new LogThrottle(log, clock)
-  warnings.set(rule, throttle)
+  const throttle = warnings.getOrInsertComputed(rule, () => new LogThrottle(log, clock))
   throttle.warn(sentence, { rule: rule.id, method: rule.authMethod, selector: rule.selector, ...details })
 }
 

@@ -27,8 +27,7 @@ export class PolicyCompiler {
   #rulesOf(policy: GrantedPolicy): Policy | undefined {
     const { record } = policy
     if (!record) return this.#read(policy)
-    if (!this.#rules.has(record)) this.#rules.set(record, this.#read(policy))
-    return this.#rules.get(record)
+    return this.#rules.getOrInsertComputed(record, () => this.#read(policy))
   }
 
   #read(granted: GrantedPolicy): Policy | undefined {

@@ -115,10 +115,10 @@ const nodesByList = new WeakMap<readonly ServiceInstance[], ReadonlyMap<string, 
 
 /** By case-folded name. */
 function nodesOf(instances: readonly ServiceInstance[]): ReadonlyMap<string, NodeRecord> {
-  const nodes =
-    nodesByList.get(instances) ?? new Map(instances.map(({ node }) => [foldCase(node.name), node]))
-  nodesByList.set(instances, nodes)
-  return nodes
+  return nodesByList.getOrInsertComputed(
+    instances,
+    () => new Map(instances.map(({ node }) => [foldCase(node.name), node])),
+  )
 }
 
 const isCutOff = ({ view, entry }: EntryRef): boolean => view.isCutOff(entry)

@@ -133,7 +133,6 @@ function storedReply(
   { rows, index }: Pick<Content, 'rows' | 'index'>,
   contact: AnswerParts['contact'],
 ): ApiReply {
-  const body = bodies.get(rows) ?? Buffer.from(before + rows.join(',') + after)
-  bodies.set(rows, body)
+  const body = bodies.getOrInsertComputed(rows, () => Buffer.from(before + rows.join(',') + after))
   return { status, headers: { ...freshness({ contact: () => contact }, index), ...headers }, body }
 }

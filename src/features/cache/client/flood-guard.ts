@@ -37,10 +37,9 @@ export function isListed(entry: Entry, name: string): boolean {
   if (!entry.content) return false
   if (entry.content.marks.sharedNames?.includes(name)) return true
   const list = entry.value as List
-  let names = namesByList.get(list)
-  if (!names) {
+  const names = namesByList.getOrInsertComputed(list, () => {
     const all = 'has' in list ? [...list.keys()] : list.map((node) => node.name)
-    namesByList.set(list, (names = new Set(all.map(foldCase))))
-  }
+    return new Set(all.map(foldCase))
+  })
   return names.has(name)
 }

@@ -37,7 +37,7 @@ export class Pacer {
   }
 
   add(namespace: string, send: Send): void {
-    this.#due.set(namespace, (this.#due.get(namespace) ?? new Set<Send>()).add(send))
+    this.#due.getOrInsertComputed(namespace, () => new Set()).add(send)
     this.#schedule()
   }
 

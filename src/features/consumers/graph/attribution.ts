@@ -26,12 +26,13 @@ export class InstanceLocations {
   readonly #nodesAt = new Map<string, Set<string>>()
 
   add({ service, node, nodeAddress, ownAddress }: Placed): void {
-    addTo(this.#servicesOn, node, service)
-    addTo(this.#nodesOf, service, node)
-    addTo(this.#nodesAt, nodeAddress, node)
+    this.#servicesOn.getOrInsertComputed(node, () => new Set()).add(service)
+    this.#nodesOf.getOrInsertComputed(service, () => new Set()).add(node)
+    this.#nodesAt.getOrInsertComputed(nodeAddress, () => new Set()).add(node)
     // Container networks use the same addresses on every host.
     if (!isLocal(ownAddress))
-      for (const key of [ownAddress, `${node} ${ownAddress}`]) addTo(this.#servicesAt, key, service)
+      for (const key of [ownAddress, `${node} ${ownAddress}`])
+        this.#servicesAt.getOrInsertComputed(key, () => new Set()).add(service)
   }
 
   /**
@@ -85,10 +86,6 @@ export class InstanceLocations {
     const nodes = this.#nodesAt.get(address)
     return isLocal(address) || nodes?.has(node) ? node : (onlyOf(nodes) ?? address)
   }
-}
-
-function addTo(sets: Map<string, Set<string>>, key: string, value: string): void {
-  sets.set(key, (sets.get(key) ?? new Set<string>()).add(value))
 }
 
 function onlyOf(values: Iterable<string> = []): string | undefined {

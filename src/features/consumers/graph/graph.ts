@@ -98,8 +98,7 @@ class Builder {
   add({ evidence, datacenter, through, isGuarded, need, ...ends }: Call): boolean {
     const [from, to] = [this.#spelling(ends.from), this.#spelling(ends.to)]
     const id = idOf(to, datacenter)
-    if (evidence !== 'intention')
-      this.#callers.set(id, (this.#callers.get(id) ?? new Set<string>()).add(foldCase(from)))
+    if (evidence !== 'intention') this.#callers.getOrInsertComputed(id, () => new Set()).add(foldCase(from))
     if (!this.#sees(from) || !this.#sees(to) || idOf(from) === id) return true
     const edge = this.#edge(this.#service(from), this.#service(to, datacenter))
     if (!edge) return false

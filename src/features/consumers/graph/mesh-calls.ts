@@ -129,9 +129,7 @@ class Routing {
 
   ofService(service: string, datacenter: string, overrides: ChainOverrides = {}): readonly Destination[] {
     const key = `${datacenter} ${overrides.meshGatewayMode ?? ''} ${overrides.skipsRouter} ${service}`
-    const found = this.#known.get(key) ?? this.#compile(service, datacenter, overrides)
-    this.#known.set(key, found)
-    return found
+    return this.#known.getOrInsertComputed(key, () => this.#compile(service, datacenter, overrides))
   }
 
   #compile(

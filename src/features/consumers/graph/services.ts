@@ -83,14 +83,11 @@ export function* servicesIn(state: StateReader, rights: Rights, withMeta: boolea
   const byName = new Map<string, Service>()
   const placed: Placed[] = []
   const [hidden, hiddenBehind] = [new Set<string>(), new Set<string>()]
-  const named = (name: string): Service => {
-    const known = byName.get(foldCase(name))
-    if (known) return known
-    const meta = withMeta ? new SharedMeta() : undefined
-    const service = { name, meta, kind: '', instances: new Tally(), proxies: undefined, upstreams: new Map() }
-    byName.set(foldCase(name), service)
-    return service
-  }
+  const named = (name: string): Service =>
+    byName.getOrInsertComputed(foldCase(name), () => {
+      const meta = withMeta ? new SharedMeta() : undefined
+      return { name, meta, kind: '', instances: new Tally(), proxies: undefined, upstreams: new Map() }
+    })
   for (const name of new Set(Array.from(state.services().run().value.keys(), foldCase))) {
     const query = state.instances(name)
     yield* query.prepare?.() ?? []

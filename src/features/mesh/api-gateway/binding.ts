@@ -52,7 +52,7 @@ export class Bindings {
 
   /** Why no gateway accepts the route. */
   refusalOf(route: ApiRoute): Fault | undefined {
-    return remembered(this.#refusals, route, () => refusalOf(route, this.#entries))
+    return this.#refusals.getOrInsertComputed(route, () => refusalOf(route, this.#entries))
   }
 
   /** Why some rules or weighted services of an accepted route return 503. */
@@ -135,7 +135,7 @@ export class Bindings {
   }
 
   #routesOn(gateway: ApiGateway, port: number): readonly ApiRoute[] {
-    const byPort = remembered(this.#attached, gateway, () => {
+    const byPort = this.#attached.getOrInsertComputed(gateway, () => {
       const found = new Map(gateway.listeners.map((each): [number, ApiRoute[]] => [each.port, []]))
       for (const route of this.#routesOf(gateway.name).filter((each) => this.#takesRequests(each))) {
         const named = parentsNamed(route, gateway.name).flatMap((parent) => listenersOf(gateway, parent))
@@ -177,7 +177,7 @@ export class Bindings {
 
   /** A listener never falls back to plaintext, to another certificate, or to less protection than its entry requires. */
   #whyClosed(gateway: ApiGateway, listener: ApiListener): string | undefined {
-    return remembered(this.#closures, listener, () => {
+    return this.#closures.getOrInsertComputed(listener, () => {
       const [unsupported] = unsupportedIn({ ...gateway, listeners: [listener] })
       if (unsupported !== undefined) return 'stays closed, because its entry has unsupported fields'
       const { certificates } = listener.tls
@@ -186,11 +186,6 @@ export class Bindings {
       return isMissing ? `stays closed until ${entryLabel(first)} exists` : undefined
     })
   }
-}
-
-function remembered<Key, Value>(known: Map<Key, Value>, key: Key, compute: () => Value): Value {
-  if (!known.has(key)) known.set(key, compute())
-  return known.get(key) as Value
 }
 
 const fitsProtocol = ({ kind }: ApiRoute, protocol: string): boolean =>

@@ -34,10 +34,9 @@ export class GatewayConditions {
   #check(entries: Entries): void {
     const bindings = new Bindings(entries)
     const gateways = entries.list('api-gateway').map(({ name }) => ({ name, ...bindings.bound(name) }))
-    this.#inUse = [...new Set(gateways.flatMap(({ certificates }) => certificates))].flatMap((entry) => {
-      if (!this.#dates.has(entry)) this.#dates.set(entry, inlineDates(entry))
-      return this.#dates.get(entry) ?? []
-    })
+    this.#inUse = [...new Set(gateways.flatMap(({ certificates }) => certificates))].flatMap(
+      (entry) => this.#dates.getOrInsertComputed(entry, () => inlineDates(entry)) ?? [],
+    )
     const [first, ...others] = gateways.flatMap(({ name, unbound }) =>
       unbound
         .filter(({ services }) => services.length > 0)

@@ -97,8 +97,7 @@ export function signerOf(authority: Authority | undefined): Signer | undefined {
       ? rootCert.trim() === root.rootCert.trim()
       : intermediateCert.trim() === root.intermediateCerts.at(-1)?.trim()
   for (const stored of authority.keys.filter(belongs)) {
-    if (!signers.has(stored)) signers.set(stored, parseSigner(stored))
-    const signer = signers.get(stored)
+    const signer = signers.getOrInsertComputed(stored, () => parseSigner(stored))
     if (signer) return signer
   }
   return undefined

@@ -10,8 +10,7 @@ import { certificatesIn } from './pem.ts'
 const roots = processLocal(() => new BoundedMap<string, X509Certificate | undefined>({ countMax: 2 }))
 
 function rootIn(pem: string): X509Certificate | undefined {
-  if (!roots.has(pem)) roots.set(pem, certificatesIn(pem)[0])
-  return roots.get(pem)
+  return roots.getOrInsertComputed(pem, () => certificatesIn(pem)[0])
 }
 
 /** Undefined if the root has no DNS name constraints. A single forbidden name invalidates the whole leaf. */

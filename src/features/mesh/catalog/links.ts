@@ -29,9 +29,9 @@ const declared = new WeakMap<Gateway, Links>()
 
 /** The links as declared in the entry, keyed by case-folded service name. */
 export function declaredLinks(entry: Gateway): Links {
-  const links = declared.get(entry) ?? Map.groupBy(listedIn(entry), ({ service }) => foldCase(service))
-  declared.set(entry, links)
-  return links
+  return declared.getOrInsertComputed(entry, () =>
+    Map.groupBy(listedIn(entry), ({ service }) => foldCase(service)),
+  )
 }
 
 function listedIn(entry: Gateway): readonly GatewayService[] {

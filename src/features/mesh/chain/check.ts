@@ -84,11 +84,7 @@ function chainsIn(entries: Entries): (service: string) => Outline {
     )
     return { serviceName: service, protocol, startsWithResolver: startNode.startsWith('resolver:') }
   }
-  return (service) => {
-    const outline = known.get(service) ?? compile(service)
-    known.set(service, outline)
-    return outline
-  }
+  return (service) => known.getOrInsertComputed(service, compile)
 }
 
 /** The services whose chains the changes may alter, and the ingress gateways that lead to them. */

@@ -37,11 +37,10 @@ const variants = new WeakMap<Chain, Map<string, Chain>>()
 export function chainInEffect(chain: Chain, origin: Origin, areModesOn: boolean): Chain {
   const mode = areModesOn ? origin.gatewayMode : modeOff
   if (!mode || !hasGatewayModes(chain, origin)) return chain
-  const known = variants.get(chain) ?? new Map<string, Chain>()
-  const key = `${mode} ${origin.datacenter}`
-  const variant = known.get(key) ?? withMode(chain, origin.datacenter, mode)
-  variants.set(chain, known.set(key, variant))
-  return variant
+  const known = variants.getOrInsertComputed(chain, () => new Map())
+  return known.getOrInsertComputed(`${mode} ${origin.datacenter}`, () =>
+    withMode(chain, origin.datacenter, mode),
+  )
 }
 
 function withMode(chain: Chain, own: string, mode: string): Chain {

@@ -63,8 +63,7 @@ const steps = new Map<string, string>()
 function longerThan(first: string, rest: string): string {
   const pattern = [escapeRegex(first)]
   for (const next of rest) {
-    if (!steps.has(next)) steps.set(next, `(?:${anyOf(next)}|$|${escapeRegex(next)}`)
-    pattern.push(steps.get(next) as string)
+    pattern.push(steps.getOrInsertComputed(next, () => `(?:${anyOf(next)}|$|${escapeRegex(next)}`))
   }
   return `${pattern.join('')}(?:${anyCharacter})${')'.repeat(rest.length)}`
 }

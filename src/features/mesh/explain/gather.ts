@@ -210,8 +210,7 @@ function withAllowed(reader: Reader, all: readonly Instance[], question: Questio
   const complete = async (instance: Instance): Promise<Instance> => {
     if (!isTransparent(instance) || foldCase(instance.service) !== foldCase(question.source)) return instance
     const key = `${instance.proxy.meshGateway.mode} ${instance.service}`
-    const answer = answers.get(key) ?? readAllowed(reader, instance, question.destination)
-    answers.set(key, answer)
+    const answer = answers.getOrInsertComputed(key, () => readAllowed(reader, instance, question.destination))
     return { ...instance, allowed: await answer }
   }
   return Promise.all(all.map(complete))

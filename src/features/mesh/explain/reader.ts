@@ -75,9 +75,7 @@ export class Reader {
   }
 
   #reply(wanted: ReadSpec<unknown>): Promise<ApiReply | undefined> {
-    const reply = this.#replies.get(wanted.target) ?? this.#ask(wanted)
-    this.#replies.set(wanted.target, reply)
-    return reply
+    return this.#replies.getOrInsertComputed(wanted.target, () => this.#ask(wanted))
   }
 
   async #ask({ target, from = 'servers' }: ReadSpec<unknown>): Promise<ApiReply | undefined> {

@@ -84,8 +84,7 @@ export class Receivers {
 
   once<T>(key: readonly unknown[], compute: () => T): T {
     const text = JSON.stringify(key)
-    if (!this.#memory.has(text)) this.#memory.set(text, compute())
-    return this.#memory.get(text) as T
+    return this.#memory.getOrInsertComputed(text, compute) as T
   }
 
   /** Calls go to the first target with healthy instances, and that target's service determines their outcome. */

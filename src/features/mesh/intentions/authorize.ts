@@ -85,9 +85,7 @@ function headerOf({ headers }: ApiReply, name: string): string {
 const known = new WeakMap<Buffer, readonly Intention[]>()
 
 function intentionsIn(reply: ApiReply, destination: string): readonly Intention[] {
-  const intentions = known.get(reply.body) ?? readMatches(decodeJson(reply), destination)
-  known.set(reply.body, intentions)
-  return intentions
+  return known.getOrInsertComputed(reply.body, () => readMatches(decodeJson(reply), destination))
 }
 
 /** The reason, worded as in Consul. */

@@ -90,8 +90,7 @@ function applies({ action, http }: IntentionPermission, request: HttpRequest): b
 const spellingMatchers = new WeakMap<HttpPermission, (path: string) => boolean>()
 
 function isOtherSpelling(http: HttpPermission, path: string): boolean {
-  const matches = spellingMatchers.get(http) ?? wholeMatcher(otherSpellings(http))
-  spellingMatchers.set(http, matches)
+  const matches = spellingMatchers.getOrInsertComputed(http, () => wholeMatcher(otherSpellings(http)))
   return matches(path)
 }
 

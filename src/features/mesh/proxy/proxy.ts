@@ -158,12 +158,11 @@ export class Proxy {
       this.#ports.delete(key)
     }
     for (const [key, [address, handler]] of wanted) {
-      const port: Port = this.#ports.get(key) ?? {
+      const port: Port = this.#ports.getOrInsertComputed(key, () => ({
         handler,
         stop: listen(address, handler.tally.log, (socket) => port.handler.accept(socket)),
-      }
+      }))
       port.handler = handler
-      this.#ports.set(key, port)
     }
   }
 

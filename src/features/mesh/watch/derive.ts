@@ -38,8 +38,7 @@ export async function* derive<T>(
   let changed = Promise.withResolvers<void>()
   const wake = (): void => changed.resolve()
   const join = <S extends { readonly stop: Stop }>(key: string, subscribe: () => S): S => {
-    const subscription = (joined.get(key) as S | undefined) ?? subscribe()
-    joined.set(key, subscription)
+    const subscription = joined.getOrInsertComputed(key, subscribe) as S
     used.add(key)
     return subscription
   }

@@ -80,9 +80,7 @@ export function readTarget(
 const unreachable = new WeakMap<ChainTarget, TargetState>()
 
 function outOfReach(target: ChainTarget, gatewayMode: GatewayMode): TargetState {
-  const state = unreachable.get(target) ?? { ...targetState(target, []), gatewayMode }
-  unreachable.set(target, state)
-  return state
+  return unreachable.getOrInsertComputed(target, () => ({ ...targetState(target, []), gatewayMode }))
 }
 
 interface Joined {
@@ -99,7 +97,7 @@ function behind(
   gatewayMode: GatewayMode,
   isCut: boolean,
 ): TargetState {
-  const byGateways = joined.get(target) ?? new WeakMap<Gateways, Joined>()
+  const byGateways = joined.getOrInsertComputed(target, () => new WeakMap())
   const known = byGateways.get(gateways)
   if (known?.isCut === isCut) return known.state
   const isOpen = !isCut && target.endpoints.some(({ isHealthy }) => isHealthy)
@@ -110,6 +108,6 @@ function behind(
     ...(isKept && { isKept }),
   }))
   const state = { ...target, endpoints, gatewayMode }
-  joined.set(target, byGateways.set(gateways, { isCut, state }))
+  byGateways.set(gateways, { isCut, state })
   return state
 }

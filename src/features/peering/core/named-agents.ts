@@ -26,10 +26,8 @@ export class NamedAgents {
   }
 
   isAgent(service: string, node: string): boolean {
-    const nodes = this.#byService.get(service) ?? new Map<string, boolean>()
-    const isAgent = nodes.get(node) ?? this.#isAgent(node)
-    this.#byService.set(service, nodes.set(node, isAgent))
-    return isAgent
+    const nodes = this.#byService.getOrInsertComputed(service, () => new Map())
+    return nodes.getOrInsertComputed(node, () => this.#isAgent(node))
   }
 
   /** The services with a node that has become an agent, or is none anymore. */

@@ -42,9 +42,7 @@ export function compare(
   const checksByService = new Map<string, CheckData[]>()
   for (const check of local.checks.values()) {
     if (sameCheck(check, known.checks.get(check.id), outputsToo || urgent?.has(check.id) === true)) continue
-    const others = checksByService.get(check.serviceId)
-    if (others) others.push(check)
-    else checksByService.set(check.serviceId, [check])
+    checksByService.getOrInsert(check.serviceId, []).push(check)
   }
   for (const service of local.services.values()) {
     if (sameRecord(service, known.services.get(service.id)) && !forced?.has(service.id)) continue

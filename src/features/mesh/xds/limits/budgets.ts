@@ -77,8 +77,11 @@ export class StreamBudgets {
       assign: (accessorId) => {
         if (!holder.account || holder.account.accessorId === accessorId) return
         this.#leave(holder)
-        const account = this.#tokens.get(accessorId) ?? { accessorId, bytes: 0, holders: new Set() }
-        this.#tokens.set(accessorId, account)
+        const account = this.#tokens.getOrInsertComputed(accessorId, () => ({
+          accessorId,
+          bytes: 0,
+          holders: new Set(),
+        }))
         this.#enter(holder, account)
         this.#enforce(holder)
       },
