@@ -1,5 +1,5 @@
 /** Divides edits into requests, and writes their transactions. */
-import { bytesOf, toBase64 } from './content.ts'
+import { bytesOf } from './content.ts'
 import type { Edit } from './plan.ts'
 
 export const operationsMax = 128
@@ -53,7 +53,7 @@ export interface Operation {
 export function operationsOf(batch: readonly Edit[], isTrial: boolean, max = operationsMax): Operation[] {
   const writes = batch.map(({ key, index, after }) =>
     after
-      ? operation('cas', key, index, `,"Flags":${after.flags},"Value":"${toBase64(after.value)}"`)
+      ? operation('cas', key, index, `,"Flags":${after.flags},"Value":"${after.value.toBase64()}"`)
       : operation('delete-cas', key, index),
   )
   if (isTrial) return [...writes, operation('check-index', (batch[0] as Edit).key, impossibleIndex)]

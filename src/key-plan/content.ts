@@ -41,7 +41,7 @@ export function finish<T>(steps: Steps<T>): T {
 }
 
 export function contentOf({ Value, Flags }: ContentJson): Content {
-  return { value: fromBase64(Value ?? ''), flags: String(Flags) }
+  return { value: Uint8Array.fromBase64(Value ?? ''), flags: String(Flags) }
 }
 
 /** No session holds the key that lists a semaphore's holders, but they all lose the lock without it. */
@@ -78,19 +78,3 @@ export function textOf(bytes: Uint8Array): string | undefined {
 }
 
 export const bytesOf = (text: string): Uint8Array => new TextEncoder().encode(text)
-
-export function fromBase64(text: string): Uint8Array {
-  const binary = atob(text)
-  const bytes = new Uint8Array(binary.length)
-  for (let at = 0; at < bytes.length; at++) bytes[at] = binary.charCodeAt(at)
-  return bytes
-}
-
-const argumentsMax = 8_192
-
-export function toBase64(bytes: Uint8Array): string {
-  let binary = ''
-  for (let at = 0; at < bytes.length; at += argumentsMax)
-    binary += Reflect.apply(String.fromCharCode, undefined, bytes.subarray(at, at + argumentsMax))
-  return btoa(binary)
-}

@@ -2,7 +2,7 @@
 import { parseDurationMs } from '../base/duration.ts'
 import { isExpiry } from '../domain/key-expiry.ts'
 import { parseMerging } from '../formats/members.ts'
-import { fromBase64, isLock } from './content.ts'
+import { isLock } from './content.ts'
 import type { SourceEntry } from './plan.ts'
 import { faultAt, type Fault } from './problem.ts'
 import { asTooDeep, checkSyntax, decode } from './syntax.ts'
@@ -75,5 +75,7 @@ function areFlags(flags: unknown): flags is number | bigint {
 function valueOf(base64: unknown): Uint8Array | undefined {
   if (typeof base64 !== 'string') return undefined
   const compact = base64.replaceAll(/\s/g, '')
-  return compact.length % 4 === 0 && /^[a-z\d+/]*={0,2}$/i.test(compact) ? fromBase64(compact) : undefined
+  return compact.length % 4 === 0 && /^[a-z\d+/]*={0,2}$/i.test(compact)
+    ? Uint8Array.fromBase64(compact)
+    : undefined
 }

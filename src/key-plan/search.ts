@@ -15,7 +15,7 @@ export function* search(
   text: string,
   { ignoresCase = false }: { readonly ignoresCase?: boolean | undefined } = {},
 ): Steps<Match[]> {
-  const pattern = new RegExp(text.replaceAll(/[\\^$.*+?()[\]{}|]/g, '\\$&'), ignoresCase ? 'iu' : 'u')
+  const pattern = new RegExp(RegExp.escape(text), ignoresCase ? 'iu' : 'u')
   const decoder = new TextDecoder()
   const matches: Match[] = []
   for (const { key, value } of keys) {

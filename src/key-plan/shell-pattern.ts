@@ -101,9 +101,6 @@ function tokensOf(segment: string): string[] {
 
 const isStars = (token: string): boolean => token.startsWith('*')
 
-const literal = (text: string): string =>
-  text.replaceAll(/\W/gu, (each) => `\\u{${each.codePointAt(0)?.toString(16)}}`)
-
 function segmentSource(tokens: readonly string[], at: number, all: readonly (readonly string[])[]): string {
   const text = tokens.join('')
   // After a star, a final `**` stands for the contents of folders. Otherwise it would also match every file.
@@ -112,14 +109,14 @@ function segmentSource(tokens: readonly string[], at: number, all: readonly (rea
   // A star covers the empty segment of `a//b`, but `a/*` does not match the folder's own key, `a/`.
   if (text === '*') return '/(?!$)[^/]*(?:/$)?'
   // A name that was copied from a plan, such as `hosts[0]`, must protect that key.
-  const itself = text.includes('[') ? `|${literal(text)}` : ''
+  const itself = text.includes('[') ? `|${RegExp.escape(text)}` : ''
   return `/(?:${tokens.map(tokenSource).join('')}${itself})`
 }
 
 function tokenSource(token: string): string {
   if (isStars(token)) return '[^/]*'
   if (token === '?') return '[^/]'
-  if (!token.startsWith('[')) return literal(token.replace(/^\\/, ''))
+  if (!token.startsWith('[')) return RegExp.escape(token.replace(/^\\/, ''))
   const isNegated = /^\[[!^]/.test(token)
   const members = token.slice(isNegated ? 2 : 1, -1).replaceAll(/\[:\w+:\]|.-.|./gsu, memberSource)
   return `(?!/)[${isNegated ? '^' : ''}${members}]`
@@ -143,5 +140,5 @@ function memberSource(member: string): string {
     throw new PatternError(
       `within brackets, write ascending ranges, characters other than [ and \\, or ${[...classes.keys()].join(', ')}`,
     )
-  return `${literal(first)}-${literal(last)}`
+  return `${RegExp.escape(first)}-${RegExp.escape(last)}`
 }

@@ -113,10 +113,7 @@ function MatchRow({ match: { key, lines }, query }: { match: Match; query: Query
 }
 
 function excerpt(line: string, query: Query): ComponentChildren {
-  const pattern = new RegExp(
-    `(${query.text.replaceAll(/[\\^$.*+?()[\]{}|]/g, '\\$&')})`,
-    query.ignoresCase ? 'iu' : 'u',
-  )
+  const pattern = new RegExp(`(${RegExp.escape(query.text)})`, query.ignoresCase ? 'iu' : 'u')
   const first = line.search(pattern)
   const [start, end] = [Math.max(0, first - contextLength), first + query.text.length + contextLength]
   const parts = line.slice(start, end).split(pattern)

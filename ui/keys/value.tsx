@@ -34,8 +34,7 @@ export function contentsOf(record: Encoded): Contents {
 export const editableText = (record: KeyRecord): string | undefined =>
   contentsOf(record).text?.replaceAll('\r\n', '\n')
 
-export const bytesOf = ({ Value }: Encoded): Uint8Array<ArrayBuffer> =>
-  Uint8Array.from(atob(Value ?? ''), (char) => char.charCodeAt(0))
+export const bytesOf = ({ Value }: Encoded): Uint8Array<ArrayBuffer> => Uint8Array.fromBase64(Value ?? '')
 
 function decode(record: Encoded): Contents {
   const bytes = bytesOf(record)
