@@ -1,18 +1,15 @@
-const castagnoli = Uint32Array.from({ length: 256 }, (_, byte) => {
-  let value = byte
-  for (let bit = 0; bit < 8; bit++) value = value & 1 ? (value >>> 1) ^ 0x82f63b78 : value >>> 1
-  return value
-})
+import { crc32c } from 'node:zlib'
+
+/** Node.js has it since 26.15, but `@types/node` does not. */
+declare module 'node:zlib' {
+  function crc32c(data: NodeJS.ArrayBufferView): number
+}
 
 /**
  * The checksum used by LevelDB: CRC32C, rotated and offset, so that checksums of
  * data that contains checksums stay reliable.
  */
 export function maskedCrc32c(bytes: Buffer, from: number, to: number): number {
-  let sum = 0xffffffff
-  for (let at = from; at < to; at++) {
-    sum = (sum >>> 8) ^ (castagnoli[(sum ^ (bytes[at] as number)) & 0xff] as number)
-  }
-  sum = ~sum >>> 0
+  const sum = crc32c(bytes.subarray(from, to))
   return (((sum >>> 15) | (sum << 17)) + 0xa282ead8) >>> 0
 }

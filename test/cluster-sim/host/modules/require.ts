@@ -66,7 +66,7 @@ const restrictedModules: Readonly<Record<string, readonly [pure: string, simulat
     { connect: connectTls, createSecureContext, Server: TlsServer, TLSSocket },
   ],
   'node:v8': ['', { getHeapStatistics: () => heapStatistics }],
-  'node:zlib': ['constants crc32 gunzipSync gzipSync', simulatedZlib],
+  'node:zlib': ['constants crc32 crc32c gunzipSync gzipSync', simulatedZlib],
   '@grpc/grpc-js': [
     'ChannelCredentials Metadata ServerCredentials loadPackageDefinition status',
     { Client, Server },
