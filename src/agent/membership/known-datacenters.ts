@@ -1,5 +1,6 @@
 /** The other datacenters, each with its status. A server that joins gets only the reachable ones as members, so gossip is not enough. */
 import { readFileSync } from 'node:fs'
+import pLimit from 'p-limit'
 import type { Clock } from '../../base/clock.ts'
 import { replaceFile } from '../../system/files/replace-file.ts'
 import type { Logger } from '../../base/logger.ts'
@@ -34,7 +35,7 @@ export class KnownDatacenters {
   readonly #statuses = new Map<string, Datacenter['status'] | 'removed'>()
   readonly #untilMs: number
   #text: string
-  #saving: Promise<void> = Promise.resolve()
+  readonly #saves = pLimit(1)
 
   constructor(here: string, parts: Parts) {
     this.#here = here
@@ -80,11 +81,9 @@ export class KnownDatacenters {
     const text = names.toSorted().join('\n')
     if (file === undefined || text === this.#text) return
     this.#text = text
-    this.#saving = this.#saving
-      .then(() => replaceFile(file, text))
-      .catch((error: unknown) =>
-        log.warn('could not save the names of the other datacenters', { file, error }),
-      )
+    this.#saves(() => replaceFile(file, text)).catch((error: unknown) =>
+      log.warn('could not save the names of the other datacenters', { file, error }),
+    )
   }
 }
 

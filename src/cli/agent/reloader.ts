@@ -1,6 +1,7 @@
 /** Reloads the configuration of a running agent, on request or when its files change. */
 import { readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
+import pLimit from 'p-limit'
 import type { Loaded } from '../../config/load.ts'
 import { awaitingRestart } from '../../config/reload.ts'
 import { tlsFilesOf } from '../../config/tls.ts'
@@ -22,7 +23,7 @@ const pollIntervalMs = 1_000
 export class Reloader {
   readonly #parts: ReloaderParts
   readonly #agent = Promise.withResolvers<RunningAgent>()
-  #last: Promise<void> = Promise.resolve()
+  readonly #reloads = pLimit(1)
   /** The files named in the current configuration. */
   #certificates: readonly string[]
 
@@ -42,8 +43,8 @@ export class Reloader {
    * changes nothing.
    */
   readonly reload = (): Promise<void> => {
-    const next = this.#last.then(() => this.#reload())
-    this.#last = next.catch((error: Error) => {
+    const next = this.#reloads(() => this.#reload())
+    next.catch((error: Error) => {
       this.#parts.log.error('could not reload the configuration; the old one stays in effect', {
         reason: error.message,
       })

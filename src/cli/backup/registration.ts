@@ -1,4 +1,5 @@
 import { hostname } from 'node:os'
+import pLimit from 'p-limit'
 import { formatDurationMs } from '../../base/duration.ts'
 import type { AgentApi } from '../agent-api.ts'
 import { judge, type BackupStatus, type Judgement } from './status.ts'
@@ -24,7 +25,7 @@ export class Registration {
   readonly #id: string
   /** The checks that the agent knows. */
   #registered = ''
-  #latest: Promise<void> = Promise.resolve()
+  readonly #updates = pLimit(1)
 
   constructor(entry: Entry) {
     this.#entry = entry
@@ -35,9 +36,7 @@ export class Registration {
   /** Call it at least every `beatMs`, and after each change of `status`. */
   update(status: BackupStatus): Promise<void> {
     // Updates are serialized; otherwise the agent might end up with the checks of an older status.
-    const update = this.#latest.then(() => this.#update(status))
-    this.#latest = update.catch(() => {})
-    return update
+    return this.#updates(() => this.#update(status))
   }
 
   async end(): Promise<void> {

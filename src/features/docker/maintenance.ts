@@ -5,6 +5,7 @@
  */
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import pLimit from 'p-limit'
 import { BoundedMap } from '../../base/bounded-map.ts'
 import { replaceFile } from '../../system/files/replace-file.ts'
 import type { Logger } from '../../base/logger.ts'
@@ -31,7 +32,7 @@ export class KeptMaintenance {
   readonly #parts: Parts
   readonly #file: string | undefined
   readonly #reasons = new BoundedMap<string, string>({ countMax: keptMax })
-  #saved: Promise<void> = Promise.resolve()
+  readonly #saves = pLimit(1)
   #isSaveWaiting = false
 
   constructor(parts: Parts) {
@@ -75,10 +76,8 @@ export class KeptMaintenance {
       this.#isSaveWaiting = false
       return replaceFile(file, JSON.stringify(Object.fromEntries(this.#reasons)))
     }
-    this.#saved = this.#saved
-      .then(write)
-      .catch((error: unknown) =>
-        log.error('could not save the maintenance of stopped containers', { file, error }),
-      )
+    this.#saves(write).catch((error: unknown) =>
+      log.error('could not save the maintenance of stopped containers', { file, error }),
+    )
   }
 }

@@ -5,6 +5,7 @@
 import { createHmac, createSecretKey, type KeyObject } from 'node:crypto'
 import { mkdir, readFile, rm } from 'node:fs/promises'
 import { dirname } from 'node:path'
+import pLimit from 'p-limit'
 import type { Secret } from '../../base/secret.ts'
 import { parseJson } from '../../formats/json.ts'
 import { replaceFile, syncFolder } from '../../system/files/replace-file.ts'
@@ -52,7 +53,7 @@ export class Keyring {
   #isProven = false
   #isKept: boolean
   /** Changes run one at a time, each on the result of the last. */
-  #lastChange: Promise<unknown> = Promise.resolve()
+  readonly #changes = pLimit(1)
   #keeping: Promise<void> | undefined
 
   /** Takes at least one key in base64, the primary one first. */
@@ -192,11 +193,7 @@ export class Keyring {
   }
 
   #inTurn<T>(step: () => Promise<T>): Promise<T> {
-    const enqueue = (): Promise<T> => {
-      const result = this.#lastChange.then(step)
-      this.#lastChange = result.catch(() => {})
-      return result
-    }
+    const enqueue = (): Promise<T> => this.#changes(step)
     return this.#file === undefined ? enqueue() : fileWrites.unlessStalled(enqueue)
   }
 

@@ -5,6 +5,7 @@
 import { existsSync } from 'node:fs'
 import { mkdir, readFile } from 'node:fs/promises'
 import { dirname } from 'node:path'
+import pLimit from 'p-limit'
 import { listSome } from '../../base/list-some.ts'
 import type { Condition } from '../../domain/condition.ts'
 import { replaceFile } from '../../system/files/replace-file.ts'
@@ -28,7 +29,7 @@ const namesMax = 5
 export class FormerDefault {
   readonly #parts: Parts
   #left: Saved['Left'] = []
-  #saved: Promise<void> = Promise.resolve()
+  readonly #saves = pLimit(1)
 
   constructor(parts: Parts) {
     this.#parts = parts
@@ -97,8 +98,8 @@ export class FormerDefault {
         JSON.stringify({ Default: locals.agentDefault, Left: this.#left } satisfies Saved),
       )
     }
-    return (this.#saved = this.#saved
-      .then(write)
-      .catch((error: unknown) => log.warn('cannot save default_namespace', { file, error })))
+    return this.#saves(write).catch((error: unknown) =>
+      log.warn('cannot save default_namespace', { file, error }),
+    )
   }
 }

@@ -1,5 +1,6 @@
 import { status, type ServerDuplexStream } from '@grpc/grpc-js'
 import { crc32 } from 'node:zlib'
+import pLimit from 'p-limit'
 import { failure } from '../../base/failure.ts'
 import type { Installed } from '../../gen/proconsul/raft/v1/Installed.ts'
 import type { SnapshotPart__Output } from '../../gen/proconsul/raft/v1/SnapshotPart.ts'
@@ -17,12 +18,12 @@ const chunkBytesMax = 262_144
  */
 export class SnapshotReceiver {
   #current: SnapshotStream | undefined
-  #done: Promise<void> = Promise.resolve()
+  readonly #transfers = pLimit(1)
 
   accept(stream: SnapshotStream, install: (snapshot: IncomingSnapshot) => Promise<void>): void {
     this.cancel('another transfer started')
     this.#current = stream
-    this.#done = this.#done.then(() => receive(stream, install))
+    void this.#transfers(() => receive(stream, install))
   }
 
   cancel(reason: string): void {

@@ -1,4 +1,5 @@
 /** Rejects writes before the state outgrows the memory or the disk of a server. See DESIGN.md in this directory. */
+import pLimit from 'p-limit'
 import { formatBytes, MiB } from '../../formats/bytes.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { Condition } from '../../domain/condition.ts'
@@ -67,8 +68,7 @@ export class StateQuota {
   #lastRefusedBytes = 0
   #isShortageLogged = false
   #logged: Code | undefined
-  #queue: Promise<unknown> = Promise.resolve()
-  #queued = 0
+  readonly #queue = pLimit(1)
   #cancelTimer = (): void => {}
   #leaveAccount = (): void => {}
 
@@ -135,16 +135,11 @@ export class StateQuota {
   admit<T>(command: Command, propose: () => Promise<T>, state = this.#parts.state): Promise<T> {
     const { recordBytes } = this.#parts.stores.usage()
     const isOverrun = this.#reserveStart !== undefined && recordBytes > this.#reserveEnd(1)
-    if (!isOverrun && this.#queued === 0) return this.#admitNow(command, propose, state)
+    const waiting = this.#queue.activeCount + this.#queue.pendingCount
+    if (!isOverrun && waiting === 0) return this.#admitNow(command, propose, state)
     // Each write is judged by the applied state, so concurrent writes could all claim the same freed bytes. Serializing them prevents that.
-    if (this.#queued >= queuedMax)
-      return Promise.reject(failure('raft.overloaded', { waiting: this.#queued }))
-    this.#queued += 1
-    const result = this.#queue
-      .then(() => this.#admitNow(command, propose, state))
-      .finally(() => (this.#queued -= 1))
-    this.#queue = result.catch(() => {})
-    return result
+    if (waiting >= queuedMax) return Promise.reject(failure('raft.overloaded', { waiting }))
+    return this.#queue(() => this.#admitNow(command, propose, state))
   }
 
   /** Throws `limits.state-quota` if the records of a snapshot do not fit. A backup of a full cluster always does. */

@@ -5,6 +5,7 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { chmod, chown, readFile, readdir, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
+import pLimit from 'p-limit'
 import { parseAddress } from '../../base/address.ts'
 import { failure } from '../../base/failure.ts'
 import { silentLogger, type Logger } from '../../base/logger.ts'
@@ -93,10 +94,9 @@ export function finishRecovery(
     }
   }
   // Runs one at a time. A change during a run may be the reason why it failed.
-  let last = finish()
-  const forget = raft.onStatus(() => {
-    last = last.then(finish)
-  })
+  const attempts = pLimit(1)
+  void attempts(finish)
+  const forget = raft.onStatus(() => void attempts(finish))
 }
 
 /** The remaining data of a stopped server. */

@@ -1,6 +1,7 @@
 import { hash } from 'node:crypto'
 import { mkdir, readFile, readdir, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
+import pLimit from 'p-limit'
 import type { Logger } from '../../../base/logger.ts'
 import { replaceFile, syncFolder } from '../../../system/files/replace-file.ts'
 import { fileWrites } from '../../../system/files/write-queue.ts'
@@ -27,8 +28,8 @@ export class RecordFolder {
   readonly #written = new Map<string, string>()
   /** The files that exist, or may exist after a failed write. */
   readonly #existing = new Set<string>()
-  /** The newest sync of the directory, and the one that will follow it. */
-  #sync: Promise<void> = Promise.resolve()
+  readonly #syncs = pLimit(1)
+  /** The sync of the directory that has not begun yet. */
   #nextSync: Promise<void> | undefined
 
   constructor(path: string, log: Logger) {
@@ -142,7 +143,7 @@ export class RecordFolder {
       this.#nextSync = undefined
       return fileWrites.run(this.#path, () => syncFolder(this.#path))
     }
-    return (this.#nextSync ??= this.#sync = this.#sync.then(begin, begin))
+    return (this.#nextSync ??= this.#syncs(begin))
   }
 
   async #setAside(file: string): Promise<void> {

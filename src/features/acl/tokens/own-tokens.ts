@@ -4,6 +4,7 @@
  */
 import { hash } from 'node:crypto'
 import { join } from 'node:path'
+import pLimit from 'p-limit'
 import { failure } from '../../../base/failure.ts'
 import type { Logger } from '../../../base/logger.ts'
 import { isSameSecret } from '../../../net/tls/same-secret.ts'
@@ -36,7 +37,7 @@ export class OwnTokens implements AgentTokens {
   /** The file that stores the tokens. Undefined if they are not persisted. */
   readonly #file: string | undefined
   readonly #log: Logger
-  #written: Promise<void> = Promise.resolve()
+  readonly #writes = pLimit(1)
   #issued: IssuedTokens | undefined
   readonly #listeners = new Map<() => void, readonly TokenPurpose[]>()
 
@@ -128,7 +129,7 @@ export class OwnTokens implements AgentTokens {
     const write = (): Promise<void> =>
       writeTokens(file, { secrets: this.#set, configured: hashesOf(this.#configured) })
     // Writes are serialized, so that the file ends up with the latest tokens.
-    await fileWrites.unlessStalled(() => (this.#written = this.#written.then(write, write)))
+    await fileWrites.unlessStalled(() => this.#writes(write))
   }
 
   #warnAboutBoth(): void {

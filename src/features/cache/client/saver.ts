@@ -1,5 +1,6 @@
 /** Persists the cache in a file. A disk problem only affects that file, never the in-memory cache. */
 import { readFile, rm } from 'node:fs/promises'
+import pLimit from 'p-limit'
 import type { Clock } from '../../../base/clock.ts'
 import type { Condition } from '../../../domain/condition.ts'
 import { replaceFile } from '../../../system/files/replace-file.ts'
@@ -29,7 +30,7 @@ interface SaverParts {
 
 export class Saver {
   readonly #parts: SaverParts
-  #saved: Promise<void> = Promise.resolve()
+  readonly #saves = pLimit(1)
   #isQueued = false
   #isStopped = false
   #timer: { readonly atMs: number; readonly cancel: Stop } | undefined
@@ -69,7 +70,8 @@ export class Saver {
     this.#timer?.cancel()
     this.#isStopped = true
     if (isNeeded) this.#enqueue()
-    await withTimeout(this.#parts.clock, diskMsMax, this.#saved)
+    const drained = this.#saves(() => {})
+    await withTimeout(this.#parts.clock, diskMsMax, drained)
   }
 
   /** Call after `stop`. */
@@ -100,7 +102,7 @@ export class Saver {
   #enqueue(): void {
     if (this.#isQueued) return
     this.#isQueued = true
-    this.#saved = this.#saved.then(() => this.#save())
+    void this.#saves(() => this.#save())
   }
 
   async #save(): Promise<void> {

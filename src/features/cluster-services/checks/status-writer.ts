@@ -1,4 +1,5 @@
 /** Runs on the leader: writes check results to the catalog, serialized per check. */
+import pLimit, { type LimitFunction } from 'p-limit'
 import { failure } from '../../../base/failure.ts'
 import type { Logger } from '../../../base/logger.ts'
 import type { Meter, Metrics } from '../../../domain/metrics.ts'
@@ -39,7 +40,7 @@ const attemptsMax = 4
 
 export class StatusWriter {
   readonly #parts: WriterParts
-  readonly #turns = new TransientMap<string, { last: Promise<unknown>; count: number }>()
+  readonly #turns = new TransientMap<string, LimitFunction>()
   readonly #changes: Meter
 
   constructor(parts: WriterParts) {
@@ -100,16 +101,14 @@ export class StatusWriter {
   }
 
   async #inTurn(key: string, run: () => Promise<void>): Promise<void> {
-    const turn = this.#turns.get(key) ?? { last: Promise.resolve(), count: 0 }
-    if (turn.count >= waitingMax) throw failure('raft.overloaded', { waiting: turn.count })
-    const done = turn.last.then(run)
-    turn.last = done.catch(() => {})
-    turn.count += 1
+    const turn = this.#turns.get(key) ?? pLimit(1)
+    const waiting = turn.activeCount + turn.pendingCount
+    if (waiting >= waitingMax) throw failure('raft.overloaded', { waiting })
     this.#turns.set(key, turn)
     try {
-      await done
+      await turn(run)
     } finally {
-      if (--turn.count === 0) this.#turns.delete(key)
+      if (turn.activeCount === 0) this.#turns.delete(key)
     }
   }
 }

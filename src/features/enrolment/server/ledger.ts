@@ -1,4 +1,5 @@
 /** Reads the records of a secured cluster, and lets the leader change them one decision at a time. */
+import pLimit from 'p-limit'
 import { failure } from '../../../base/failure.ts'
 import type { Stop } from '../../../base/stop.ts'
 import { onChange } from '../../../server/leader/passes.ts'
@@ -10,7 +11,7 @@ import type { Change, HostRow, Hosts, InvitationRow, Security } from '../tables.
 
 export class Ledger {
   readonly #registry: Pick<Registry, 'state' | 'write' | 'readBarrier'>
-  #last: Promise<unknown> = Promise.resolve()
+  readonly #changes = pLimit(1)
 
   constructor(registry: Pick<Registry, 'state' | 'write' | 'readBarrier'>) {
     this.#registry = registry
@@ -47,9 +48,7 @@ export class Ledger {
 
   /** `decide` sees every earlier change. Resolves with the log index, unless it has decided to change nothing. */
   change(decide: () => Change | undefined): Promise<number | undefined> {
-    const done = this.#last.then(() => this.#write(decide))
-    this.#last = done.catch(() => {})
-    return done
+    return this.#changes(() => this.#write(decide))
   }
 
   async #write(decide: () => Change | undefined): Promise<number | undefined> {

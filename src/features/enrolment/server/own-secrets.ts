@@ -1,4 +1,5 @@
 /** The tokens that a server uses itself, and its two files: the operator's token, and the record of its keys. */
+import pLimit from 'p-limit'
 import { operatorAccessorId, replicationAccessorId } from '../../../access/built-in.ts'
 import { Listeners } from '../../../base/listeners.ts'
 import type { Logger } from '../../../base/logger.ts'
@@ -21,7 +22,7 @@ export class OwnSecrets implements IssuedTokens {
   readonly changes = new Listeners()
   readonly #parts: SecretParts
   readonly #saved = new Map<string, string>()
-  #saving: Promise<void> = Promise.resolve()
+  readonly #saves = pLimit(1)
   #isStopped = false
   #operator: string | undefined
   agent = ''
@@ -51,9 +52,9 @@ export class OwnSecrets implements IssuedTokens {
       this.replication = key?.token('replication') ?? secretOf(replicationAccessorId) ?? this.replication
       this.#operator = secretOf(operatorAccessorId) ?? this.#operator
       if (before !== [this.agent, this.replication].join()) this.changes.notify()
-      this.#saving = this.#saving
-        .then(() => this.#save())
-        .catch((error: Error) => log.warn('could not save a file; check the disk', { error: error.message }))
+      this.#saves(() => this.#save()).catch((error: Error) =>
+        log.warn('could not save a file; check the disk', { error: error.message }),
+      )
     }
     onChange(
       state,
@@ -64,9 +65,10 @@ export class OwnSecrets implements IssuedTokens {
     update()
   }
 
+  /** Resolves when the save in progress is over. */
   stop(): Promise<void> {
     this.#isStopped = true
-    return this.#saving
+    return this.#saves(() => {})
   }
 
   async #save(): Promise<void> {

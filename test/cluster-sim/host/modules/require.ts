@@ -1,5 +1,6 @@
 /** The modules that agents get. Each member of a module that is not listed here fails the run when it is used. */
 import { createRequire } from 'node:module'
+import pLimit from 'p-limit'
 import { fs, fsPromises } from '../disk/fs.ts'
 import { Level } from '../disk/level.ts'
 import { Client } from '../grpc/client.ts'
@@ -76,6 +77,8 @@ const restrictedModules: Readonly<Record<string, readonly [pure: string, simulat
 
 const loaded = new Map<string, object>([
   ['level', { Level }],
+  // The bundle takes the whole result of `require` as the default export.
+  ['p-limit', pLimit],
   ['simulated:process-local', { processLocal }],
   ['simulated:resolver-process', { startResolver }],
   ['simulated:invariant', simulatedInvariant],
