@@ -90,14 +90,14 @@ test('keys give the same properties as their file, with each profile', async () 
 })
 
 test('Spring rejects the YAML that gets a warning, and loads the rest', async () => {
+  // Only Spring Boot 3 rejects a tab within brackets.
+  const samples = dialectSamples.filter(([text]) => text !== 'a: [1,\t2]')
   const loaded = await loadedWith(
-    dialectSamples.map(([text]) => ({
+    samples.map(([text]) => ({
       'spring.config.location': `file:${directoryOf({ 'application.yml': text })}/`,
     })),
   )
-  expect(loaded.map((each) => typeof each === 'string')).toEqual(
-    dialectSamples.map(([, rejected]) => !!rejected),
-  )
+  expect(loaded.map((each) => typeof each === 'string')).toEqual(samples.map(([, rejected]) => !!rejected))
 })
 
 const kvSync = (...args: string[]) => runWith(['kv', 'sync', `-http-addr=${agent.host}:8500`, ...args])

@@ -12,7 +12,7 @@ export const springSamples: readonly (readonly [file: string, text: string, keys
     ],
     [
       'a.yml',
-      'b:\nc: ""\nd: ~\ne: {}\nf: "null"\ng: {h}\n',
+      'b:\nc: ""\nd: ~\nf: "null"\ng: {h}\n',
       { 'a/b': empty, 'a/c': empty, 'a/d': empty, 'a/f': 'null', 'a/g/h': empty },
     ],
     [

@@ -22,6 +22,11 @@ test.each(springSamples)('%s with %j is expanded, also with a BOM and CRLF', asy
     expect(await keysOf(file, bytesOf(saved))).toEqual(keys)
 })
 
+// Spring Boot 4 reads it as empty text, so it cannot be among the samples that are compared with Spring.
+test('an empty map gives no key, as in Spring Boot 3', async () => {
+  expect(await keysOf('a.yml', bytesOf('b: 1\nc: {}\n'))).toEqual({ 'a/b': '1' })
+})
+
 test('only properties may be in Latin-1, and nothing in UTF-16', async () => {
   expect(await keysOf('a.properties', Buffer.from('b: ü\r\n', 'latin1'))).toEqual({ 'a/b': 'ü' })
   expect(await keysOf('a.yml', Buffer.from('b: ü', 'latin1'))).toMatchObject({ code: 'not-utf8' })

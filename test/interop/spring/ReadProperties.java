@@ -1,11 +1,11 @@
-import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.File;
 import java.util.*;
-import org.springframework.boot.DefaultBootstrapContext;
+import org.springframework.boot.bootstrap.DefaultBootstrapContext;
 import org.springframework.boot.context.config.ConfigDataEnvironmentPostProcessor;
 import org.springframework.boot.context.properties.bind.*;
 import org.springframework.boot.convert.ApplicationConversionService;
 import org.springframework.core.env.*;
+import tools.jackson.databind.ObjectMapper;
 
 /**
  * Loads configuration as a starting application does. The first file has a list of settings, each saying where to
