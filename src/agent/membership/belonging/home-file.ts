@@ -2,6 +2,7 @@
 import { hash } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import pLimit from 'p-limit'
 import { replaceFile } from '../../../system/files/replace-file.ts'
 import { fileWrites } from '../../../system/files/write-queue.ts'
 import type { Logger } from '../../../base/logger.ts'
@@ -46,13 +47,11 @@ export function openHomeFile(config: Settings, node: string, log: Logger): HomeF
   if (config.server || config.dataDir === undefined)
     return { loaded: undefined, entries, save: async () => {} }
   const file = join(config.dataDir, 'serf', 'cluster.json')
-  let saving = Promise.resolve()
+  const saves = pLimit(1)
   const save = (home: Home): Promise<void> =>
-    (saving = saving
-      .then(() => fileWrites.run(file, () => replaceFile(file, JSON.stringify({ ...home, node }))))
-      .catch((error: unknown) =>
-        log.warn("could not save this agent's cluster", { file, error: String(error) }),
-      ))
+    saves(() => fileWrites.run(file, () => replaceFile(file, JSON.stringify({ ...home, node })))).catch(
+      (error: unknown) => log.warn("could not save this agent's cluster", { file, error: String(error) }),
+    )
   return {
     loaded: readHome(file, { node, entries, joining: digest(config.retryJoin.toSorted()) }),
     entries,
