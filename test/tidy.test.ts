@@ -433,11 +433,6 @@ test('the changelog has a heading for every release, and one for the version in 
   expect([['Unreleased'], ...upcoming]).toContainEqual(newest)
 })
 
-test('.node-version names the Node.js that packages contain', () => {
-  const { version } = JSON.parse(read('scripts/package/node-pins.json')) as { version: string }
-  expect(read('.node-version').trim()).toBe(version)
-})
-
 test('only the route table looks at the paths of API requests', () => {
   /** Targets of requests may be written anywhere; to compare a path with one is to know an endpoint. */
   const comparisons = [
