@@ -2,7 +2,6 @@
 import { expect, test } from 'vitest'
 import { describeDifference } from '../model/run/report.ts'
 import { SimulatedRunner } from '../model/run/simulated-runner.ts'
-import type { Step } from '../model/registry/plan.ts'
 import { registry } from '../model/registry/topic.ts'
 import { ifFull, isFull } from '../support/full.ts'
 import { busyServers, confirmingPerSecond } from './busy-servers.ts'

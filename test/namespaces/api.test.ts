@@ -1,4 +1,4 @@
-import { expect, test, vi } from 'vitest'
+import { expect, test } from 'vitest'
 import { namespaceJson } from '../../src/namespaces/api/json.ts'
 import { namespaceTable } from '../../src/state/namespaces/table.ts'
 import { ask, registryWorld } from '../support/api-world.ts'

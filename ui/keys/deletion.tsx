@@ -1,6 +1,6 @@
 /** Deletes a key or a folder as its dialog showed it, and erases earlier values on request. */
 import type { ComponentChildren } from 'preact'
-import { Rejection, sendIn } from '../data/client.ts'
+import { sendIn } from '../data/client.ts'
 import { request } from '../data/request.ts'
 import { shownScope, type Scope } from '../data/scope.ts'
 import type { Action, Actions } from '../parts/actions.tsx'

@@ -19,7 +19,6 @@ import {
   visibleRecordsBelow,
   visibleToAll,
 } from '../reading/visibility.ts'
-import { jsonReply } from '../replies.ts'
 import { expiryOf } from './kv-expiry.ts'
 
 type EncodedList = Encoded | undefined | Promise<Encoded>

@@ -1,7 +1,6 @@
 /** The age of an answer, whatever the link from the server does. */
 import { PassThrough } from 'node:stream'
 import { expect, test } from 'vitest'
-import { expectBetween } from '../../support/between.ts'
 import { nodesIn, TestHost } from './world.ts'
 
 const web = '/v1/health/service/web?stale'
