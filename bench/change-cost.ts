@@ -2,7 +2,7 @@
  * Divides what one changed instance costs three servers, by leaving out or adding one thing at a time. This needs root.
  *
  *     CONSUL=FILE node bench/change-cost.ts [--only=secured,consul] [--rounds=6] [--warm-up=200]
- *                                                           [--release=0.11.0] [--beside=FILE,FILE]
+ *                                                           [--release=0.12.0] [--beside=FILE,FILE]
  *
  * Each set-up has the real hosts of `real-hosts.ts` that a change concerns: its own, and eight followers. All
  * set-ups run at the same time, and each needs about 1.2 GB. `--beside` adds other builds in the secured set-up.

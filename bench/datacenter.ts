@@ -2,7 +2,7 @@
  * Measures three real servers among thousands of simulated hosts, at rest and on their worst day. This needs root.
  *
  *     node bench/datacenter.ts [--hosts=1000] [--only=production] [--rest=30] [--idle=240] [--away=120] [--starts=25]
- *                                              [--multiplier=1] [--phases=idle,third,leader,agent,joins,servers] [--release=0.11.0]
+ *                                              [--multiplier=1] [--phases=idle,third,leader,agent,joins,servers] [--release=0.12.0]
  *
  * `--only` names the set-ups, each of which gets a column:
  *

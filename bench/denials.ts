@@ -1,7 +1,7 @@
 /**
  * What recording denials costs the callers that are allowed: alone, and while another caller floods the same agent.
  *
- *     node bench/denials.ts --release=0.11.0    takes --seconds=3 --rounds=5 --warm-up=3
+ *     node bench/denials.ts --release=0.12.0    takes --seconds=3 --rounds=5 --warm-up=3
  *     node bench/denials.ts flood               only the rows whose titles contain a word
  */
 import { eventually } from '../test/support/eventually.ts'

@@ -4,7 +4,7 @@
  *
  *     npm run bench                       all; Consul and etcd are found in PATH or .peers, or by CONSUL=FILE
  *     npm run bench -- put-leader get     scenarios whose names contain one of the words; also dns, failover, applications
- *     npm run bench -- --release=0.11.0    also beside that release; both run from their bundles
+ *     npm run bench -- --release=0.12.0    also beside that release; both run from their bundles
  *     npm run bench -- --threads=2        ours with `http_threads` beside ours without
  *     npm run bench -- --encryption       ours with a gossip key beside ours without
  *     npm run bench -- --access-control   ours with access control beside ours without, or with --release beside that

@@ -6,7 +6,7 @@
  *     --all                prints every row, and not only those that miss the aim
  *     --only=session,txn   the rows whose title contains one of these
  *     --servers=3          asks the leader of three servers, instead of a single one
- *     --release=0.11.0     adds that release
+ *     --release=0.12.0     adds that release
  *     --keys=10000         the usual size; `operations/data.ts` derives the other numbers from it
  *     --effort=1           multiplies the time for each row; with 0, a row is timed once
  *

@@ -1,7 +1,7 @@
 /**
  * Compares reads of a peer's service and of a shared name with those of a local service, at the leader of three servers.
  *
- *     node bench/peer-reads.ts [--release=0.11.0] [--rounds=5] [--seconds=2] [--warm-up=3]
+ *     node bench/peer-reads.ts [--release=0.12.0] [--rounds=5] [--seconds=2] [--warm-up=3]
  *
  * Each service has ten instances, and the peer is a namespace. With a release, its local reads are measured too.
  */

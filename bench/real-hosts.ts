@@ -1,7 +1,7 @@
 /**
  * Measures what a real, secured client agent costs three servers, with the same work for each product. This needs root.
  *
- *     CONSUL=FILE node bench/real-hosts.ts [--hosts=40] [--idle=360] [--phases=idle,work,change,kill] [--release=0.11.0]
+ *     CONSUL=FILE node bench/real-hosts.ts [--hosts=40] [--idle=360] [--phases=idle,work,change,kill] [--release=0.12.0]
  *                                                          [--work=60] [--kills=10] [--changes=40] [--rest=10] [--without=consul] [--together] [--enrolment]
  *
  * The hosts always start and idle, because the other figures exclude what they would have cost idle. `kill` includes the return.
