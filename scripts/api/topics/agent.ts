@@ -41,6 +41,7 @@ const self = model('AgentSelf', 'The configuration and state of an agent.', {
       PrimaryDatacenter: 'The primary datacenter.',
       NodeName: "Its node's name.",
       NodeID: "Its node's UUID.",
+      BindAddr: 'The address on which it listens for other agents.',
       Revision: '`proconsul-` and the release.',
       Server: flag('Whether it is a server.'),
       Version: compatibleRelease,

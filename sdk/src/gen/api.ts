@@ -1662,6 +1662,7 @@ export type SharedParameters = {
     /** The primary datacenter. */ readonly PrimaryDatacenter: string
     /** Its node's name. */ readonly NodeName: string
     /** Its node's UUID. */ readonly NodeID: string
+    /** The address on which it listens for other agents. */ readonly BindAddr: string
     /** `proconsul-` and the release. */ readonly Revision: string
     /** Whether it is a server. */ readonly Server: boolean
     /** The release of Consul that clients should assume. */ readonly Version: string

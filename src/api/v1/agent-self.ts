@@ -23,6 +23,7 @@ export function readSelf({ self, membership }: AgentContext): ApiReply {
       // Clients and tools choose their behaviour by the Consul release.
       Version: consulVersion,
       BuildDate: buildDate,
+      BindAddr: self.debugConfig['BindAddr'],
     },
     DebugConfig: self.debugConfig,
     Coord: coordinate ? coordinateJson(coordinate) : null,
