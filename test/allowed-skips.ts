@@ -26,7 +26,7 @@ export const allowedSkips: readonly AllowedSkip[] = [
   { file: 'test/e2e/sdk-workers.test.ts', test: 'under PM2', reason: 'needs PM2 from npm; set PM2=FILE' },
   { file: 'test/interop/kestrel.test.ts', reason: 'needs the .NET 10 SDK, which is large; set DOTNET=FILE' },
   { file: 'test/interop/mesh/built-in-proxy.test.ts', reason: needsConsul('1.18 or newer') },
-  { file: 'test/interop/mesh/extensions.test.ts', reason: needsConsul('1.21') },
+  { file: 'test/interop/mesh/extensions.test.ts', reason: needsConsul('1.22') },
   { file: 'test/interop/mesh/grpc.test.ts', test: 'the library for go ', reason: slowToBuild },
   { file: 'test/interop/mesh/grpc.test.ts', test: 'the library for java ', reason: slowToBuild },
   {
@@ -34,7 +34,7 @@ export const allowedSkips: readonly AllowedSkip[] = [
     test: 'the running proxies renew their leaves',
     reason: needsConsul('1.20 or newer'),
   },
-  { file: 'test/interop/peering.test.ts', reason: needsConsul('1.21') },
-  { file: 'test/interop/peering-rows.test.ts', reason: needsConsul('1.21') },
-  { file: 'test/interop/mesh/routing.test.ts', reason: needsConsul('1.21') },
+  { file: 'test/interop/peering.test.ts', reason: needsConsul('1.22') },
+  { file: 'test/interop/peering-rows.test.ts', reason: needsConsul('1.22') },
+  { file: 'test/interop/mesh/routing.test.ts', reason: needsConsul('1.22') },
 ]

@@ -1,4 +1,4 @@
-/** Where access control answers otherwise than Consul 1.21.4, and why. */
+/** Where access control answers otherwise than Consul 1.22.5, and why. */
 import type { Difference } from './difference.ts'
 import { isQuery, refusal, reworded, withHeaders, withoutHeaders } from './expectation.ts'
 import type { Picture } from './picture.ts'

@@ -1,4 +1,4 @@
-/** The endpoints of access control, with access control on: the answers of Consul 1.21.4, or a listed difference. */
+/** The endpoints of access control, with access control on: the answers of Consul 1.22.5, or a listed difference. */
 import { aclDifferences } from './acl-differences.ts'
 import { withAccessControl } from './agents.ts'
 import { aclCases } from './case.ts'

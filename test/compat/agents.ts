@@ -81,12 +81,13 @@ export class Agent {
   ) {
     this.host = place.host
     const addresses = [`-bind=${place.host}`, `-client=${place.host}`]
+    const offline = product === 'consul' ? ['-hcl=disable_update_check = true'] : []
     this.#manner = manner
     this.#undescribed = product === 'proconsul' ? new Set() : undefined
     this.#folder = manner.usesTls ? mkdtempSync(join(tmpdir(), 'proconsul-compat-')) : undefined
     const https = this.#folder === undefined ? undefined : httpsSettings(this.host, this.#folder)
     const flags = [...addresses, ...place.flags, ...settings, ...(https ? [`-hcl=${https.hcl}`] : [])]
-    this.#program = new Program(product, ['agent', ...flags])
+    this.#program = new Program(product, ['agent', ...offline, ...flags])
     this.#api = manner.usesHttp2
       ? new Http2Client(`https://${this.host}:8501`, { ca: https?.ca })
       : new ApiClient(

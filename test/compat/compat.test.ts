@@ -1,4 +1,4 @@
-/** Every case: we answer as Consul 1.21.4 did when it was asked, or the difference is written down with its reason. */
+/** Every case: we answer as Consul 1.22.5 did when it was asked, or the difference is written down with its reason. */
 import { expect, test } from 'vitest'
 import { cases } from './case.ts'
 import { compareWithRecording } from './comparison.ts'

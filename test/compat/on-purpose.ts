@@ -1,4 +1,4 @@
-/** Where we answer otherwise than Consul 1.21.4, and why. */
+/** Where we answer otherwise than Consul 1.22.5, and why. */
 import { version } from '../../src/base/version.ts'
 import type { Difference } from './difference.ts'
 import {
@@ -7,6 +7,7 @@ import {
   reworded,
   withHeaders,
   withMembers,
+  without,
   withoutHeaders,
   type Members,
 } from './expectation.ts'
@@ -25,6 +26,10 @@ const words: readonly (readonly [theirs: RegExp, ours: RegExp])[] = [
   [/^Request decode failed: json: cannot unmarshal/, /^Request decode failed: [\w. ]+: expected .*, got /],
   [/^Request decode failed: time: /, /^Request decode failed: ([\w.]+: invalid duration|time: )/],
   [
+    /^Failed to parse body: .*illegal base64 data/,
+    /^Failed to parse body: illegal base64 data at input byte 2$/,
+  ],
+  [
     /^Failed to parse body: (json: cannot|invalid)/,
     /^Failed to parse body: (the body: expected|Unexpected token)/,
   ],
@@ -36,10 +41,11 @@ const words: readonly (readonly [theirs: RegExp, ours: RegExp])[] = [
   [/too large, max size: 524288 bytes\. See http/, /too large, max size: 524288 bytes\. See limits\.kv_max/],
   [/^Unknown service ID 'absent' for check/, /^failed inserting check: .* names service "absent"$/],
   [/^failed to decompress snapshot: (EOF|gzip)/, /^failed to decompress snapshot: (unexpected EOF|gzip)/],
-  [/^error broadcasting event: user event exceeds/, /^user event exceeds configured limit of 512 bytes/],
   [/^agent: No node found with name ''/, /^agent: No node found with name 'absent.dc1'$/],
   [/^Error parsing relay factor: strconv/, /^Error parsing relay factor: "x" is not a number$/],
   [/^Error parsing local-only: strconv/, /^Error parsing local-only: "x" is neither true nor false$/],
+  [/Cannot set both Port and Ports/, /^Port 1 differs from the default port in Ports, 2; remove Port$/],
+  [/One of the Ports must be marked/, /^one of the Ports must be marked as Default$/],
   [/^Selector "Nope" is not valid$/, /: Selector "Nope" is not valid$/],
 ]
 
@@ -54,15 +60,54 @@ function inOurWords(members: Members): Members {
   return { ...members, What: told }
 }
 
-const ownMeta = { 'consul-network-segment': '', 'consul-version': 'VERSION' }
-
 const gRpcPorts = ['grpc_port', 'grpc_tls_port']
-
-const isSegment = (meta: unknown): boolean =>
-  typeof meta === 'object' && meta !== null && 'consul-network-segment' in meta
 
 export const onPurpose: readonly Difference[] = [
   ...inMesh,
+  {
+    why: "Only Criteo's build of Consul has these fields of a prepared query, and this end of its version.",
+    ours: (theirs) =>
+      withMembers(theirs, (members) => {
+        if (members['build'] === 'VERSIONcriteo1:') return { ...members, build: 'VERSION:' }
+        if (members['HumanVersion'] === 'VERSION-criteo1') return { ...members, HumanVersion: 'VERSION' }
+        return without(without(members, 'SkipLocalDatacenter'), 'IncludeAll')
+      }),
+  },
+  {
+    why: 'An instance without named ports has no `ServicePorts`, as before Consul 1.22, which shows `null`.',
+    ours: (theirs) =>
+      typeof theirs.body === 'string'
+        ? { ...theirs, body: theirs.body.replaceAll(/ *"ServicePorts": null,\n/g, '') }
+        : withMembers(theirs, (members) =>
+            members['ServicePorts'] === null ? without(members, 'ServicePorts') : members,
+          ),
+  },
+  {
+    why: 'Names of keys are only checked with `disable_kv_key_validation = false`, so that older keys stay in reach.',
+    ours: (theirs, { target }) =>
+      target === '/v1/kv/trailing%20'
+        ? { ...withHeaders(theirs, { 'content-type': 'application/json' }), status: 200, body: true }
+        : theirs,
+  },
+  {
+    why: 'An event may have 512 bytes, as before Consul 1.22, which refuses a payload above 300 bytes with 413.',
+    ours: (theirs, { target }) =>
+      target.startsWith('/v1/event/fire/') && theirs.status === 413
+        ? refusal(500, /^user event exceeds configured limit of 512 bytes/)
+        : theirs,
+  },
+  {
+    why: 'JSON always has the same type, without a charset. A raw value has none either, because it may be any bytes.',
+    ours(theirs, { target }) {
+      const type = theirs.headers['content-type']
+      if (type === 'application/json; charset=utf-8')
+        return withHeaders(theirs, { 'content-type': 'application/json' })
+      const isRaw = theirs.status === 200 && /^\/v1\/kv\/.*[?&]raw/.test(target)
+      return isRaw && type === 'text/plain; charset=utf-8'
+        ? withHeaders(theirs, { 'content-type': 'text/plain' })
+        : theirs
+    },
+  },
   {
     why: 'Keys and sessions tell in which mode they were read, as nodes and services do.',
     ours(theirs, { target }) {
@@ -159,6 +204,15 @@ export const onPurpose: readonly Difference[] = [
         : theirs,
   },
   {
+    why: 'A service with named ports shows its default one as `Port` everywhere. Consul omits it in the lists of a node.',
+    ours: (theirs) =>
+      withMembers(theirs, (members) => {
+        const ports = members['Ports'] as readonly Members[] | undefined
+        const usual = ports?.find((port) => port['Default'])
+        return usual ? { ...members, Port: usual['Port'] } : members
+      }),
+  },
+  {
     why: 'A service without a port shows `Port: 0`, as until 1.8: some programs read it without a default.',
     ours: (theirs) =>
       withMembers(theirs, (members) =>
@@ -166,7 +220,7 @@ export const onPurpose: readonly Difference[] = [
       ),
   },
   {
-    why: 'Instances can be waited for like everything else; Consul streams them, and then says that nobody leads.',
+    why: 'Instances can be waited for like everything else; Consul streams them, and may then say that nobody leads.',
     ours: (theirs) =>
       'x-consul-query-backend' in theirs.headers
         ? withHeaders(theirs, { 'x-consul-query-backend': 'blocking-query', 'x-consul-knownleader': 'true' })
@@ -358,17 +412,6 @@ export const onPurpose: readonly Difference[] = [
         if ('DelegateCur' in members) return { ...members, Tags: tagsOfOurs(tags as Members) }
         return revision === undefined ? members : { ...members, Revision: `proconsul-${version}` }
       }),
-  },
-  {
-    why: 'A server tells its release in its meta, as those of newer Consul do.',
-    ours(theirs) {
-      return withMembers(theirs, (members) => {
-        const { Meta: meta, NodeMeta: nodeMeta, ModifyIndex: modified } = members
-        if (isSegment(nodeMeta)) return { ...members, NodeMeta: ownMeta }
-        if (!isSegment(meta)) return members
-        return { ...members, Meta: ownMeta, ...(modified !== undefined && { ModifyIndex: 'created' }) }
-      })
-    },
   },
   {
     why: 'There are namespaces, and a request for an unknown one is never served from `default`.',

@@ -40,7 +40,7 @@ export function pictureOf(response: ApiResponse, { only, shape, target }: Case, 
   const seen = Object.entries(response.headers).filter(([name]) => isSeen(name))
   const headers = Object.fromEntries(seen.map(([name, value]) => [name, String(value)]))
   const text = response.body.toString()
-  const isJson = headers['content-type'] === 'application/json' && text !== ''
+  const isJson = /^application\/json\b/.test(headers['content-type'] ?? '') && text !== ''
   const parsed: unknown = isJson && !/[?&]pretty/.test(target) ? JSON.parse(text) : text
   const whole = target.startsWith('/v1/catalog/services') ? withSortedTags(parsed) : parsed
   const isObject = typeof whole === 'object' && whole !== null
@@ -75,10 +75,20 @@ function inAnyOrder(rows: readonly unknown[]): unknown[] {
   return rows.toSorted((a, b) => (JSON.stringify(a) < JSON.stringify(b) ? -1 : 1))
 }
 
-/** Consul sorts roots by their ids, which are random. */
-function activeFirst(roots: unknown): unknown {
-  if (!Array.isArray(roots)) return roots
-  return (roots as { Active: boolean }[]).toSorted((a, b) => Number(b.Active) - Number(a.Active))
+/** Consul sorts roots by their ids, which are random. The order of a gateway's conditions varies too. */
+function inFixedOrder(name: string, list: unknown): unknown {
+  if (!Array.isArray(list)) return list
+  if (name === 'Roots')
+    return (list as { Active: boolean }[]).toSorted((a, b) => Number(b.Active) - Number(a.Active))
+  if (name !== 'Conditions') return list
+  const keyOf = ({ Type, Resource }: Condition): string =>
+    `${Type} ${Resource?.Name} ${Resource?.SectionName}`
+  return (list as Condition[]).toSorted((a, b) => keyOf(a).localeCompare(keyOf(b)))
+}
+
+interface Condition {
+  readonly Type: string
+  readonly Resource?: { readonly Name: string; readonly SectionName: string }
 }
 
 /** Names and types of its members. */
@@ -108,7 +118,7 @@ function plain(value: unknown, known: Known): unknown {
   const shown = 'vsn_max' in value ? withoutOwnTags(value) : withoutIndexes(value)
   const members = Object.entries(shown).map(([name, each]) => [
     plainText(name, known),
-    counters.has(name) ? typeof each : plain(name === 'Roots' ? activeFirst(each) : each, known),
+    counters.has(name) ? typeof each : plain(inFixedOrder(name, each), known),
   ])
   return Object.fromEntries(members)
 }

@@ -5,7 +5,7 @@ import { gunzipSync, gzipSync } from 'node:zlib'
 import { placesOf, type Case } from './case.ts'
 import type { Picture } from './picture.ts'
 
-export const recordedRelease = '1.21.4'
+export const recordedRelease = '1.22.5'
 
 const fileOf = (name: string): string => join(import.meta.dirname, `consul-${name}.jsonl.gz`)
 

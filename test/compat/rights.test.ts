@@ -1,6 +1,6 @@
 /**
  * What tokens may see and do: more than thirty of them ask the same, over HTTP and DNS. They get the status and the records that
- * Consul 1.21.4 gave.
+ * Consul 1.22.5 gave.
  */
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { Agent, withAccessControl, withThreads } from './agents.ts'

@@ -13,13 +13,13 @@ import type { Difference } from './difference.ts'
 import { onPurpose } from './on-purpose.ts'
 import type { Picture } from './picture.ts'
 import { recordedAnswers } from './recorded.ts'
-import { isTooNew, leftOut, throughConsul, tooNewArea } from './through-consul.ts'
+import { isTooNew, leftOut, throughConsul, tooNewArea, tooNewHeading } from './through-consul.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'proconsul-through-'))
 /** A busy machine must not make nodes critical: sessions would end. */
 const patient = ['-hcl=gossip_lan { suspicion_mult = 100 }']
 const agents: Agent[] = []
-const sent = cases.filter(({ area }) => area !== tooNewArea)
+const sent = cases.filter(({ area, heading }) => area !== tooNewArea && heading !== tooNewHeading)
 const recorded = recordedAnswers(cases)
 const answers = new Map<Case, { readonly theirs: Picture; readonly ours: Picture }>()
 
@@ -67,7 +67,7 @@ function changed(theirs: Picture, ours: Picture, asked: Case): Picture {
   }, theirs)
 }
 
-/** Our servers answer as those of 1.21.4, which was asked without an agent in front of it. */
+/** Our servers answer as those of 1.22.5, which was asked without an agent in front of it. */
 function explained(theirs: Picture, ours: Picture, asked: Case): Picture {
   const expected = changed(theirs, ours, asked)
   const newer = recorded.get(asked)

@@ -46,6 +46,9 @@ export const isTooNew = /\/intentions\/exact|^GET \/v1\/config\/(mesh|exported-s
 /** It knows no entry of an API gateway either. These are not even asked, because some wait for what never comes. */
 export const tooNewArea = 'mesh-routes'
 
+/** Nor does it know named ports. */
+export const tooNewHeading = 'Named ports'
+
 /** Where servers of Consul 1.8 answer otherwise about the mesh than newer ones, and ours. */
 const inNewerMesh: readonly Difference[] = [
   {
@@ -94,7 +97,23 @@ const inNewerMesh: readonly Difference[] = [
   },
 ]
 
+const ownMeta = { 'consul-network-segment': '', 'consul-version': 'VERSION' }
+
+const isSegment = (meta: unknown): boolean =>
+  typeof meta === 'object' && meta !== null && 'consul-network-segment' in meta
+
 export const throughConsul: readonly Difference[] = [
+  {
+    why: 'A server tells its release in its meta, as those of newer Consul do.',
+    ours(theirs) {
+      return withMembers(theirs, (members) => {
+        const { Meta: meta, NodeMeta: nodeMeta, ModifyIndex: modified } = members
+        if (isSegment(nodeMeta)) return { ...members, NodeMeta: ownMeta }
+        if (!isSegment(meta)) return members
+        return { ...members, Meta: ownMeta, ...(modified !== undefined && { ModifyIndex: 'created' }) }
+      })
+    },
+  },
   ...inNewerMesh,
   {
     why: "The catalog stores the proxies that Consul's agents send as they are, also invalid ones.",

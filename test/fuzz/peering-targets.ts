@@ -4,7 +4,7 @@ import { decodeToken } from '../../src/features/peering/core/token.ts'
 import { decode, encode, resourceTypes } from '../../src/features/peering/protocol/messages.ts'
 import { PeerError } from '../../src/features/peering/protocol/peer-error.ts'
 import { list, resource } from '../features/peering/far-side.ts'
-import recorded from '../features/peering/testdata/consul-1.21.json' with { type: 'json' }
+import recorded from '../features/peering/testdata/consul-1.22.5.json' with { type: 'json' }
 import { Leader, type FarEnd } from '../features/peering/world.ts'
 import { newStore } from '../support/new-store.ts'
 import type { Target } from './targets.ts'

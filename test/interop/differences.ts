@@ -1,4 +1,4 @@
-/** Intentional differences from the answers of Consul 1.21.4, and their reasons. */
+/** Intentional differences from the answers of Consul 1.22.5, and their reasons. */
 import { consulVersion } from '../../src/base/version.ts'
 import type { Question } from '../support/dns-client.ts'
 import type { Picture } from './picture.ts'
@@ -121,7 +121,7 @@ export const differences: readonly Difference[] = [
     why: 'Our version number differs.',
     ours(theirs) {
       const edit = (lines: readonly string[]): string[] =>
-        lines.map((line) => line.replace('consul-version=1.21.4', `consul-version=${consulVersion}`))
+        lines.map((line) => line.replace('consul-version=1.22.5', `consul-version=${consulVersion}`))
       const isTold = [...theirs.answers, ...theirs.additional].some((line) =>
         line.includes('consul-version='),
       )

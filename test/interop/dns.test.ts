@@ -1,57 +1,17 @@
-/** The catalog and the questions that Consul 1.21.4 was asked, and the same answers. */
+/** The catalog and the questions that Consul 1.22.5 was asked, and the same answers. */
 import { isDeepStrictEqual } from 'node:util'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { DnsClient, type Question } from '../support/dns-client.ts'
 import { eventually } from '../support/eventually.ts'
 import { claimNet } from '../support/loopback-net.ts'
 import { differences, type Zone } from './differences.ts'
+import { worlds } from './dns-worlds.ts'
 import { pictureOf, titleOf, type Picture } from './picture.ts'
 import { Folder, Program, startRegistry } from './program.ts'
 import { questionsFor } from './questions.ts'
 import { recordedAnswers } from './recorded.ts'
 
 const net = await claimNet()
-
-interface World {
-  readonly title: string
-  readonly number: number
-  /** Both domains have the same length: as many records fit. */
-  readonly config: { readonly domain: string; readonly alt_domain: string; readonly dns_config?: object }
-  readonly zone: Zone
-}
-
-const worlds: readonly World[] = [
-  {
-    title: 'default settings',
-    number: 1,
-    config: { domain: 'consul', alt_domain: 'second' },
-    zone: {
-      soa: 'DOMAIN. 0 SOA ns.DOMAIN. hostmaster.DOMAIN. NOW 3600 600 86400 0',
-      nodeTtl: 0,
-      isShortened: true,
-    },
-  },
-  {
-    title: 'every setting changed',
-    number: 2,
-    config: {
-      domain: 'one.test',
-      alt_domain: 'two.test',
-      dns_config: {
-        only_passing: true,
-        enable_truncate: true,
-        node_ttl: '10s',
-        service_ttl: { web: '5s', 'd*': '7s', '*': '3s' },
-        udp_answer_limit: 5,
-        a_record_limit: 4,
-        enable_additional_node_meta_txt: false,
-        disable_compression: true,
-        soa: { refresh: 1, retry: 2, expire: 3, min_ttl: 4 },
-      },
-    },
-    zone: { soa: 'DOMAIN. 4 SOA ns.DOMAIN. hostmaster.DOMAIN. NOW 1 2 3 4', nodeTtl: 10, isShortened: false },
-  },
-]
 
 const seen = new Set<string>()
 
@@ -76,6 +36,10 @@ describe.each(worlds)('with $title', ({ title, number, config, zone }) => {
 
   beforeAll(async () => {
     running.push(await startRegistry({ product: 'proconsul', host: server, config }, folder))
+    // The leader may create the server's node before its agent has added all metadata.
+    await eventually('the server has its metadata', async () => {
+      return (await ours.ask({ name: `server-1.node.${domain}`, type: 'TXT' })).answers.length === 2
+    })
   })
   afterAll(async () => {
     await Promise.all(running.map((program) => program.stop()))

@@ -11,7 +11,7 @@ import { claimNet } from '../support/loopback-net.ts'
 import { ConsulProcess } from './consul-process.ts'
 import { outputOf } from './program.ts'
 
-const isCurrent = (await outputOf('consul', ['version'])).startsWith('Consul v1.21.')
+const isCurrent = (await outputOf('consul', ['version'])).startsWith('Consul v1.22.')
 
 const names = ['mail', 'shop', 'web']
 const nodeIds = ['', '0123ABCD-0000-0000-0000-00000000000f', '01234567-0000-0000-0000-0000000000--']

@@ -11,7 +11,7 @@ import { TestCluster } from '../support/test-cluster.ts'
 import { ConsulProcess } from './consul-process.ts'
 import { outputOf } from './program.ts'
 
-const isCurrent = (await outputOf('consul', ['version'])).startsWith('Consul v1.21.')
+const isCurrent = (await outputOf('consul', ['version'])).startsWith('Consul v1.22.')
 const services = 500
 /** Consul waits up to 64 s before it dials again, and may first dial the dead server. */
 const patienceMs = 240_000

@@ -7,7 +7,7 @@ import { ApiClient } from '../../src/api/client/client.ts'
 import { proconsul } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
 import { findProgram } from '../support/find-program.ts'
-import { preparedQueries, registrations } from './catalog.ts'
+import { preparedQueries, registrations, type Registration } from './catalog.ts'
 
 /** Where it is; a test that needs it fails without it. */
 export function need(name: string): string {
@@ -106,14 +106,16 @@ export interface RegistrySettings {
   readonly product: 'consul' | 'proconsul'
   readonly host: string
   readonly config?: object
+  /** Instead of the whole catalog. */
+  readonly instances?: readonly Registration[]
 }
 
 /** One server in memory, of ours or of Consul, that holds the catalog. */
 export async function startRegistry(
-  { product, host, config = {} }: RegistrySettings,
+  { product, host, config = {}, instances = registrations }: RegistrySettings,
   folder: Folder,
 ): Promise<Program> {
-  const file = folder.write(`${host}.json`, JSON.stringify(config))
+  const file = folder.write(`${host}.json`, JSON.stringify({ disable_update_check: true, ...config }))
   const args = ['agent', '-dev', `-bind=${host}`, `-client=${host}`, '-node=server-1', `-config-file=${file}`]
   const program = new Program(product, args)
   const api = new ApiClient({ address: `http://${host}:8500` })
@@ -124,7 +126,7 @@ export async function startRegistry(
   try {
     await program.ready(serves)
     const writes = [
-      ...registrations.map((body) => ['PUT', '/v1/catalog/register', JSON.stringify(body)] as const),
+      ...instances.map((body) => ['PUT', '/v1/catalog/register', JSON.stringify(body)] as const),
       ...preparedQueries.map((body) => ['POST', '/v1/query', JSON.stringify(body)] as const),
     ]
     for (const [method, path, body] of writes) {

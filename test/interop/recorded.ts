@@ -1,12 +1,13 @@
-/** What Consul 1.21.4 answered to the questions of `questions.ts`, with the catalog of `catalog.ts`. */
+/** What Consul answered to the questions of `questions.ts`, with the catalog of `catalog.ts`. `record-dns.ts` asks it. */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
+import { recordedRelease } from '../compat/recorded.ts'
 import type { Picture } from './picture.ts'
 
-const file = join(import.meta.dirname, 'consul-1.21.4.jsonl.gz')
+export const recordingFile: string = join(import.meta.dirname, `consul-${recordedRelease}.jsonl.gz`)
 
-interface Recorded {
+export interface Recorded {
   /** The title of the settings. */
   readonly world: string
   /** As `titleOf` writes it. */
@@ -16,7 +17,7 @@ interface Recorded {
 }
 
 export function recordedAnswers(world: string): ReadonlyMap<string, readonly Picture[]> {
-  const lines = gunzipSync(readFileSync(file)).toString().trimEnd().split('\n')
+  const lines = gunzipSync(readFileSync(recordingFile)).toString().trimEnd().split('\n')
   const all = lines.map((line) => JSON.parse(line) as Recorded)
   return new Map(
     all.filter((each) => each.world === world).map(({ question, pictures }) => [question, pictures]),

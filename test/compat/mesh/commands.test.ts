@@ -1,4 +1,4 @@
-/** The commands of the mesh print what those of Consul 1.21.4 printed, and end with the same code. */
+/** The commands of the mesh print what those of Consul 1.22.5 printed, and end with the same code. */
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { Agent } from '../agents.ts'
 import { readRecording, recordedRelease } from '../recorded.ts'

@@ -1,4 +1,4 @@
-/** Where the mesh answers otherwise than that of Consul 1.21.4, and why. */
+/** Where the mesh answers otherwise than that of Consul 1.22.5, and why. */
 import { escapeRegex } from '../../../src/features/mesh/envoy/json.ts'
 import type { Difference } from '../difference.ts'
 import { refusal, withHeaders, withMembers, without, withoutHeaders, type Members } from '../expectation.ts'

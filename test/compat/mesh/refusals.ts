@@ -4,7 +4,7 @@ export const refusals: readonly (readonly [theirs: string, ours: string])[] = [
   ['URI must be either service', 'a leaf needs the name of one service'],
   ['unknown CA provider', 'the CA provider "odd" is not supported'],
   ['leaf cert TTL must be', 'LeafCertTTL is 1s'],
-  ["error decoding 'LeafCertTTL'", 'LeafCertTTL: expected a duration'],
+  ["'LeafCertTTL' time: invalid duration", 'LeafCertTTL: expected a duration'],
   ['Intermediate Cert TTL must be', 'three times LeafCertTTL'],
   ['private key type must be', 'PrivateKeyType is "odd"'],
   ['EC key length', 'PrivateKeyBits is 7'],
@@ -14,12 +14,14 @@ export const refusals: readonly (readonly [theirs: string, ours: string])[] = [
   ['path for the intermediate PKI', 'IntermediatePKIPath must be'],
   // Any entry
   ['strconv.ParseUint: parsing "x"', '?cas="x" is invalid'],
-  ["expected a map, got 'slice'", 'does not contain a kind'],
+  ["got unconvertible type '[]interface {}'", 'does not contain a kind'],
   ['Kind value in payload', 'invalid config entry kind: 7'],
   ['invalid config key "Nope"', 'invalid config key "Nope"'],
   ['invalid config key "Namespace"', 'Namespace is not supported'],
-  ['time: invalid duration "soon"', 'ConnectTimeout: invalid duration'],
+  ["ConnectTimeout' time: invalid duration", 'ConnectTimeout: invalid duration'],
   ['cannot unmarshal array', 'the body: expected an object'],
+  // Consul names any one of the chains that the entry would break.
+  ['inconsistent protocols; service "new"', 'protocols; service "new" has "tcp" which is not "http"'],
   // API gateways
   ['at least one listener', 'Listeners is empty'],
   ['listener name', 'Name "A b" is invalid'],
@@ -31,7 +33,7 @@ export const refusals: readonly (readonly [theirs: string, ours: string])[] = [
   ['parse private key PEM', 'PrivateKey is not a private key'],
   // Defaults and the whole mesh
   ['and not a wildcard', 'Name "*" is invalid'],
-  ["cannot parse 'MaxInboundConnections'", 'MaxInboundConnections: expected a whole number'],
+  ["'MaxInboundConnections' cannot parse", 'MaxInboundConnections: expected a whole number'],
   ['balance_inbound_connections', 'BalanceInboundConnections "odd"'],
   ['error in upstream override', 'Overrides[0].Name is required'],
   ['max connections cannot be negative', 'MaxConnections -1 cannot be negative'],

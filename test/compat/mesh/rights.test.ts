@@ -1,4 +1,4 @@
-/** What tokens may see and do in the mesh: the status and the records that Consul 1.21.4 gave, or a listed difference. */
+/** What tokens may see and do in the mesh: the status and the records that Consul 1.22.5 gave, or a listed difference. */
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { Agent, withAccessControl } from '../agents.ts'
 import type { Case } from '../case.ts'

@@ -28,8 +28,8 @@ const fieldsWithoutCases: Readonly<Record<string, RegExp>> = {
     /(Namespace|Partition|Peer(Name)?|SamenessGroup)$|\.(FailoverPolicy|Failover\.Policy|PrioritizeByLocality|RateLimits|ExtAuthz|ExtProc)\b/,
   'We refuse them':
     /\.(AI|Script|EnvoyExtensions|Envoy\w+JSON|JWT)\b|^agent service\.Proxy\.TransparentProxy$|^service-defaults\.Destination|^api-gateway\.(TLS|Listeners\.(Override|Default|TLS\.SDS))$|-route\..*Services\.TLS$/,
-  'Consul 1.21.4 lacks them':
-    /\.(Ports|ECDHCurves|PassingStatuses|BodyContains|MaxRequestHeadersKB|Services\.Limits|Matches\.Headers\.Invert)\b|^(api-gateway\.Defaults|agent service\.Proxy\.MutualTLSMode)$/,
+  'Consul 1.22.5 lacks them':
+    /\.(ECDHCurves|PassingStatuses|BodyContains|Services\.Limits|Matches\.Headers\.Invert)\b|^(api-gateway\.Defaults|agent service\.Proxy\.MutualTLSMode)$/,
   'They need scripts, Docker, Windows or another node':
     /\.((Script)?Args|Shell|DockerContainerID|OSService|AliasNode)$/,
 }

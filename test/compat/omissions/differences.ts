@@ -1,4 +1,4 @@
-/** Where a write that leaves something out has another outcome than in Consul 1.21.4, and why. */
+/** Where a write that leaves something out has another outcome than in Consul 1.22.5, and why. */
 
 export interface Difference {
   readonly why: string
@@ -11,6 +11,10 @@ export const differences: readonly Difference[] = [
     why: 'An empty value may show as zero, null or empty where Consul has another of them, or omits it.',
     where:
       /(\.Port: absent -> 0|\.(Zone|Region): absent -> ""|Tags: null -> \[]|\.Header: absent -> {}|\.(Config|Add|Set): ({} -> null|null -> {})|\.(Interval|Timeout): "0s" -> "")$/,
+  },
+  {
+    why: 'A service with named ports shows its default one as `Port` everywhere.',
+    where: /^catalog with named ports .*\.Port: absent -> 8080$/,
   },
   { why: 'A check without `Timeout` shows the one that applies.', where: /\.Timeout: "(0s)?" -> "10s"$/ },
   {

@@ -260,6 +260,7 @@ const gateways = [
         Hostname: 'site.test',
         Port: 8443,
         Protocol: 'http',
+        MaxRequestHeadersKB: 90,
         TLS: {
           Certificates: [{ Kind: 'file-system-certificate', Name: 'site' }],
           MinVersion: 'TLSv1_2',

@@ -1,4 +1,4 @@
-/** Whatever a write leaves out, it stores what Consul 1.21.4 stored, or the difference is written down with its reason. */
+/** Whatever a write leaves out, it stores what Consul 1.22.5 stored, or the difference is written down with its reason. */
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { Agent } from '../agents.ts'
 import { readRecording, recordedRelease } from '../recorded.ts'

@@ -74,6 +74,11 @@ const services: readonly Subject[] = [
     },
   },
   { ...atAgent, name: 'agent service with checks', body: { ...named, Check: ttlCheck, Checks: [ttlCheck] } },
+  {
+    ...atAgent,
+    name: 'agent service with named ports',
+    body: { ...named, Ports: [{ Name: 'http', Port: 8080, Default: true }] },
+  },
   { ...atAgent, name: 'agent socket', body: { ...named, SocketPath: '/absent/web.sock' } },
   { ...atAgent, name: 'agent proxy', body: { ...named, Kind: 'connect-proxy', Port: 8080, Proxy: proxy } },
   {
@@ -250,6 +255,11 @@ const catalog: readonly Subject[] = [
     ...inCatalog,
     name: 'catalog without node update',
     body: { ...node, SkipNodeUpdate: true, Service: { Service: 'web', SocketPath: '/absent/web.sock' } },
+  },
+  {
+    ...inCatalog,
+    name: 'catalog with named ports',
+    body: { ...place, Service: { Service: 'web', Ports: [{ Name: 'http', Port: 8080, Default: true }] } },
   },
   {
     ...inCatalog,

@@ -69,15 +69,16 @@ export const differences: readonly Difference[] = [
   absent(
     "it tunes Consul's internals, or a feature that we lack",
     ': self.DebugConfig.',
-    `AEInterval AutoConfig AutoReloadConfigCoalesce Autopilot(?:Disable|Redundancy|Upgrade) CheckDeregister CheckReap Cloud
-     Connect(?:Default|MeshGateway|Test) Consul Disable(?:Anonymous|Update) EnableXDS Experiments GRPCKeepalive LocalProxy PeeringTest
+    `AEInterval AutoConfig AutoReloadConfigCoalesce Autopilot(?:Disable|Redundancy|Upgrade) CheckDeregister CheckReap
+     Connect(?:Default|MeshGateway|Test|VirtualIPCIDR) Consul Disable(?:Anonymous|Update) EnableXDS Experiments FederationState
+     GRPCKeepalive HTTP(?:Idle|Read|ReadHeader|Write)Timeout LocalProxy PeeringTest
      PrimaryGateways RPC(?:Config|Handshake|Protocol) Raft ReadReplica Reporting Segment SyncCoordinate UseStreaming XDS
      Telemetry.(?:Circonus|Disable\\b|DisablePer|EnableHost|Retry)`,
   ),
   absent(
     'no known monitoring reads this setting',
     ': self.DebugConfig.',
-    `ACLTokens AdvertiseReconnect BuildDate Cache Checks ConfigEntryBootstrap DNSCache DNSUseCache Disable(?:HTTP|HostNode|Keyring)
+    `ACLTokens AdvertiseReconnect BuildDate Cache Checks ConfigEntryBootstrap DNSCache DNSUseCache Disable(?:HTTP|HostNode|Keyring|KVKey)
      EnableCentral EncryptKey Gossip HTTPMaxHeader HTTPUseCache LeaveDrain Logging RPCMaxBurst RPCRate Reconnect RequestLimits Revision
      ServerName ServerRejoin Services StaticRuntime TLS UIConfig UnixSocket Version(?:Metadata|Prerelease)
      Telemetry.(?:Allowed|Blocked|DogstatsdTags|PrometheusOpts.\\w+Definitions)`,

@@ -1,10 +1,10 @@
-/** Replays what Consul 1.21 has sent to a dialer. `record-consul.ts` has the steps. */
+/** Replays what Consul 1.22.5 has sent to a dialer. `record-consul.ts` has the steps. */
 import { expect, onTestFinished, test } from 'vitest'
 import { decodeToken } from '../../../src/features/peering/core/token.ts'
 import { decode, resourceTypes } from '../../../src/features/peering/protocol/messages.ts'
 import { importTable } from '../../../src/features/peering/state/imports.ts'
 import { isAwaited } from '../../../src/features/peering/state/peerings.ts'
-import recorded from './testdata/consul-1.21.json' with { type: 'json' }
+import recorded from './testdata/consul-1.22.5.json' with { type: 'json' }
 import { Leader } from './world.ts'
 
 const framesOf = (step: keyof typeof recorded.steps) =>

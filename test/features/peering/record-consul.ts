@@ -83,6 +83,6 @@ for (const [name, step] of Object.entries(steps)) {
   await sleep(3_000)
   recorded[name] = frames.splice(0)
 }
-const file = join(import.meta.dirname, 'testdata/consul-1.21.json')
+const file = join(import.meta.dirname, 'testdata/consul-1.22.5.json')
 writeFileSync(file, `${JSON.stringify({ token: PeeringToken, steps: recorded }, undefined, 2)}\n`)
 process.exit(0)

@@ -11,7 +11,7 @@ import { ConsulProcess } from '../consul-process.ts'
 import { Folder, need, outputOf } from '../program.ts'
 import { call, httpApplication } from './envoy-mesh.ts'
 
-const isCurrent = (await outputOf('consul', ['version'])).startsWith('Consul v1.21.')
+const isCurrent = (await outputOf('consul', ['version'])).startsWith('Consul v1.22.')
 const net = await claimNet()
 const folder = new Folder()
 const flags = (name: string): string[] => [

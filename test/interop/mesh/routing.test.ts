@@ -1,5 +1,5 @@
 /**
- * Chains, defaults and intentions through a client agent of Consul 1.21 in front of our server, which no recording can replace.
+ * Chains, defaults and intentions through a client agent of Consul 1.22 in front of our server, which no recording can replace.
  * test/compat compares the answers of our own agent.
  */
 import { afterAll, beforeAll, expect, test } from 'vitest'
@@ -9,7 +9,7 @@ import { claimNet } from '../../support/loopback-net.ts'
 import { ConsulProcess } from '../consul-process.ts'
 import { endOf, Folder, outputOf } from '../program.ts'
 
-const isCurrent = (await outputOf('consul', ['version'])).startsWith('Consul v1.21.')
+const isCurrent = (await outputOf('consul', ['version'])).startsWith('Consul v1.22.')
 const net = await claimNet()
 const folder = new Folder()
 const flags = (name: string): string[] => [

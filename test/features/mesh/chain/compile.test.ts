@@ -120,7 +120,7 @@ test.each<[ChainOverrides, string]>([
   [{ protocol: 'http' }, '1a47f6e1'],
   [{ connectTimeoutMs: 7_000 }, '8b1bc506'],
   [{ protocol: 'grpc', connectTimeoutMs: 3_000, meshGatewayMode: 'local' }, 'f601fa26'],
-])('the overrides %j have the hash that Consul 1.21 answered', (overrides, hash) => {
+])('the overrides %j have the hash that Consul 1.22.5 answered', (overrides, hash) => {
   expect(webChain([], overrides).customizationHash).toBe(hash)
 })
 

@@ -1,4 +1,4 @@
-/** What Consul 1.21.4 answered to these entries, written in this order to a new cluster. */
+/** What Consul 1.22.5 answered to these entries, written in this order to a new cluster. */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 
