@@ -129,15 +129,16 @@ const written = [
   })),
   ...[
     // These began at level 4, so they have ended the pause of mesh gateways, and claimed older entries.
-    ...['0.7.0', '0.8.0', '0.9.0', '0.10.0'].map((release) => ({ release, own: [175, 191] })),
-    { release: '0.11.0-level-9', own: [] },
-    { release: '0.11.0', own: [203] },
+    ...['0.7.0', '0.8.0', '0.9.0', '0.10.0'].map((release) => ({ release, own: [122, 175, 191] })),
+    { release: '0.11.0-level-9', own: [122] },
+    { release: '0.11.0', own: [122, 203] },
+    // A prepared query with `Connect` is written as 41, like any other.
     { release: '0.12.0-level-10', own: [203] },
     { release: '0.12.0', own: [203, 13, 210] },
   ].map(({ release, own }) => ({
     release,
     codes: [1, 3, 4, 6, 7, 8, 9, 10, 11, 12, 20, 21, 22, 23, 24, 25, 40, 41, 60, 61].concat(
-      [2, 71, 73, 76, 77, 80, 81, 83, 84, 86, 87, 90, 91, 93, 100, 105, 110, 111, 122],
+      [2, 71, 73, 76, 77, 80, 81, 83, 84, 86, 87, 90, 91, 93, 100, 105, 110, 111],
       [72, 92, 130, 140, 141, 142, 170],
       [94, 190, 192, 193, 194],
       own,
@@ -403,7 +404,8 @@ describe.each(releasesSince('0.7.0'))('the data of %s', (release) => {
       string
     >
     expect(cluster).toMatch(/./)
-    const { loaded } = openHomeFile({ dataDir, retryJoin: [] } as never, 'node', silentLogger)
+    const node = readFileSync(join(dataDir, 'node-id'), 'utf8').trim()
+    const { loaded } = openHomeFile({ dataDir, retryJoin: [] } as never, node, silentLogger)
     expect(loaded).toMatchObject({ cluster })
   })
 })

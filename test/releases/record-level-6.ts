@@ -53,7 +53,7 @@ export const taggedService = '-hcl=service { name = "tagged" tags = ["standby"] 
 /** The server needs `taggedService`. */
 export async function writeTagsAndExpiry(server: AgentProcess): Promise<void> {
   await server.put(register, { Name: 'sleeper', Port: 80, Check: expiring })
-  await untilSaved(server, 'tags/*', '"isPending":false')
+  await untilSaved(server, 'tags/*.json', '"isPending":false')
   const Service = { Service: 'tagged', Tags: ['primary'], EnableTagOverride: true }
   await server.put('/v1/catalog/register', {
     Node: server.name,
@@ -61,6 +61,6 @@ export async function writeTagsAndExpiry(server: AgentProcess): Promise<void> {
     SkipNodeUpdate: true,
     Service,
   })
-  await untilSaved(server, 'expired/*', 'sleeper')
+  await untilSaved(server, 'expired/*.json', 'sleeper')
   await untilCount(server, 'sleeper', 0)
 }
