@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { floorLevel } from '../../../src/domain/format-level.ts'
 import type { RaftStatus } from '../../../src/raft/index.ts'
 import { HashSamples } from '../../../src/server/raft-group/agreement/hash-samples.ts'
 import type { Sample } from '../../../src/server/raft-group/agreement/peers.ts'
@@ -86,7 +87,7 @@ test('hashes are compared from the floor on, whatever they were before, and also
     const machine = samples.watching(stateMachine(state))
     for (const level of levels) machine.apply(level, raise(level))
     expect(samples.upTo(4)).toEqual([])
-    machine.apply(5, raise(10))
+    machine.apply(5, raise(floorLevel))
     const restore = machine.restore('snapshot')
     for (const chunk of machine.snapshot()) restore.add(chunk)
     restore.finish(5)
