@@ -1,29 +1,10 @@
 import { describe, expect, test } from 'vitest'
-import type { ServerMember } from '../../../src/agent/membership/tags.ts'
-import { StateQuota, type StateQuotaParts } from '../../../src/server/quota/state-quota.ts'
-import type { DiskUse } from '../../../src/agent/telemetry/disk-watch.ts'
-import { silentLogger } from '../../../src/base/logger.ts'
-import { silentMetrics } from '../../../src/domain/metrics.ts'
 import { MiB } from '../../../src/formats/bytes.ts'
-import type { PoolMember } from '../../../src/gossip/index.ts'
-import type { RaftStatus } from '../../../src/raft/index.ts'
 import type { Command, Operation, RegisterCommand } from '../../../src/state/index.ts'
-import {
-  aCheck,
-  aNode,
-  aPolicy,
-  aPreparedQuery,
-  aService,
-  aSession,
-  aToken,
-  Registry,
-} from '../../state/builders.ts'
-import { ManualClock } from '../../support/manual-clock.ts'
+import { aCheck, aNode, aPolicy, aPreparedQuery, aService, aSession, aToken } from '../../state/builders.ts'
+import { settle } from '../../support/settle.ts'
+import { Leader, put, refused, webCheck } from './leader.ts'
 
-const refused = { code: 'limits.state-quota', status: 507 }
-const put = (key: string, bytes: number, fill = 0): Command & { type: 'kv-set' } => {
-  return { type: 'kv-set', key, value: Buffer.alloc(bytes, fill), flags: 0, cas: undefined }
-}
 const remove = (key: string): Command => ({ type: 'kv-delete', key, recurse: true, cas: undefined })
 const register = (parts: Partial<RegisterCommand>): Command => {
   return { type: 'register', node: aNode(), skipNodeUpdate: false, service: undefined, checks: [], ...parts }
@@ -41,94 +22,6 @@ const session = (number: number): Command => {
 const instance = (number: number): Command => register({ service: aService({ id: `web-${number}` }) })
 const removal = (number: number): Command => {
   return { type: 'deregister', node: 'host-1', serviceId: `web-${number}`, checkId: '' }
-}
-const webCheck = aCheck({ serviceId: 'web-1' })
-
-/** The leader `a` of three servers. Its default quota is 4 MiB, and a write is applied in the next turn. */
-class Leader {
-  readonly log = new Registry()
-  readonly clock = new ManualClock()
-  readonly warnings: string[] = []
-  readonly disk: { use: DiskUse | undefined; warning: string | undefined } = {
-    use: undefined,
-    warning: undefined,
-  }
-  readonly status = { role: 'leader', ready: true, leader: 'a' }
-  readonly others: Partial<ServerMember>[] = ['b', 'c'].map((id) => ({ id, node: id, status: 'alive' }))
-  stateBytesMax: number | undefined
-  tags: PoolMember['tags'] = {}
-  quota = this.restart()
-
-  /** `isUpgraded`: the cluster was founded by a release without quotas. */
-  constructor({ isUpgraded = false } = {}) {
-    this.log.write({ type: 'raise-format-level', level: 3 })
-    if (!isUpgraded) this.log.write({ type: 'set-metadata', key: 'quota-floor', value: '0/1' })
-    this.log.register({ service: aService(), checks: [aCheck({ id: 'serfHealth' }), webCheck] })
-    this.log.createSession()
-    this.log.setAccess({ policies: [aPolicy()], tokens: [aToken()] })
-  }
-
-  restart(): StateQuota {
-    const configuration = { servers: ['a', 'b', 'c'].map((id) => ({ id, voter: true })) }
-    const parts: StateQuotaParts = {
-      raft: { status: () => ({ ...this.status, configuration }) as unknown as RaftStatus },
-      state: this.log.store,
-      stores: this.log.store,
-      servers: { all: () => [{ id: 'a', node: 'a' }, ...this.others] as ServerMember[], nameOf: (id) => id },
-      nodeId: 'a',
-      limits: () => this,
-      disk: this.disk,
-      memoryBytes: 0,
-      clock: this.clock,
-      log: { ...silentLogger, warn: (message) => void this.warnings.push(message) },
-      metrics: silentMetrics,
-    }
-    return (this.quota = new StateQuota(parts))
-  }
-
-  start(): this {
-    this.quota.start({
-      self: () => this as unknown as PoolMember,
-      setTags: (tags) => void (this.tags = tags),
-    })
-    return this
-  }
-
-  write(command: Command): Promise<unknown> {
-    return this.quota.admit(command, async () => {
-      await Promise.resolve()
-      return this.log.write(command)
-    })
-  }
-
-  /** Writes until the quota refuses. Returns how many writes it accepted. */
-  async repeat(command: (at: number) => Command): Promise<number> {
-    for (let at = 0; at < 100_000; at++) {
-      const error: unknown = await this.write(command(at)).then(
-        () => undefined,
-        (reason: unknown) => reason,
-      )
-      if (error === undefined) continue
-      expect(error).toMatchObject(refused)
-      return at
-    }
-    throw new Error('the quota never refused')
-  }
-
-  /** Until not even an empty key fits. */
-  async fill(): Promise<this> {
-    await this.repeat((at) => put(`big/${at}`, 100_000))
-    await this.repeat((at) => put(`small/${at}`, 0))
-    return this
-  }
-
-  get usedBytes(): number {
-    return this.quota.report().usedBytes
-  }
-
-  get codes(): readonly string[] {
-    return this.quota.conditions().map(({ code }) => code)
-  }
 }
 
 const full = (): Promise<Leader> => new Leader().start().fill()
@@ -339,6 +232,37 @@ test('concurrent transactions that all claim the same freed bytes overshoot only
   const { recordBytes } = leader.log.store.usage()
   for (let round = 1; round < 10; round++) await race(round)
   expect(leader.log.store.usage().recordBytes).toBeLessThanOrEqual(recordBytes)
+})
+
+describe('after an overshoot', () => {
+  async function overshot(): Promise<Leader> {
+    const leader = await full()
+    const move = (at: number): Command => txn(onKey('delete', 'big/0'), onKey('set', `moved/${at}`, 99_000))
+    await Promise.all(Array.from({ length: 20 }, (_, at) => leader.write(move(at))))
+    return leader
+  }
+
+  test('a write does not overtake those that wait, although there is room again', async () => {
+    const leader = await overshot()
+    const answer = Promise.withResolvers<void>()
+    const emptying = leader.quota.admit(remove(''), () => {
+      leader.log.write(remove(''))
+      return answer.promise
+    })
+    const first = leader.write(put('a', 1, 1))
+    await settle()
+    const second = leader.write(put('a', 1, 2))
+    answer.resolve()
+    await Promise.all([emptying, first, second])
+    expect(leader.log.store.kvList('a').run().value).toMatchObject([{ value: Buffer.of(2) }])
+  })
+
+  test('only 4,096 writes may wait', async () => {
+    const leader = await overshot()
+    const waiting = Array.from({ length: 4_096 }, () => leader.write(remove('absent')))
+    await expect(leader.write(remove('absent'))).rejects.toMatchObject({ code: 'raft.overloaded' })
+    await Promise.all(waiting)
+  })
 })
 
 test.each<[string, Command]>([
