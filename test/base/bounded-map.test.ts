@@ -29,3 +29,8 @@ test('entries that a lookup inserts count towards the limits', () => {
   expect(map.getOrInsertComputed('b', (key) => key.repeat(4))).toBe('bbbb')
   expect([map.bytes, [...map.keys()]]).toEqual([4, ['b']])
 })
+
+test('a stored undefined is not computed again', () => {
+  const map = new BoundedMap<string, string | undefined>({ countMax: 2 }).set('a', undefined)
+  expect(map.getOrInsertComputed('a', () => 'other')).toBeUndefined()
+})
