@@ -51,6 +51,15 @@ test('each platform gets the archive that is for it, with its licence', () => {
   ])
 })
 
+test.runIf(isOnLinux)('an archive for this machine replaces the Node.js that runs the build', () => {
+  // Only the header of an ELF file, which has no sections and so needs no library.
+  const header = readFileSync(process.execPath).subarray(0, 64).fill(0, 60, 62)
+  const folder = folderWith({ 'bin/node': withVersion(header, ownVersion), LICENSE })
+  expect(runtimesFor([], [folder])).toMatchObject([
+    { platform: ownPlatform, program: join(folder, 'bin/node') },
+  ])
+})
+
 test('another platform needs an archive, and the error names it', () => {
   expect(() => runtimesFor(['windows_amd64'], [])).toThrow(`unpack node-v${ownVersion}-win-x64.zip`)
   expect(() => runtimesFor(['windows_amd64'], ['/missing'])).toThrow('--node=/missing does not exist')

@@ -172,7 +172,7 @@ test.each(['26.15.2', '26.15.10', '26.100.0', '27.0.0-nightly20270110abc', '100.
   async (version) => expect((await startOn(`v${version}`)).stdout).toBe('started\n'),
 )
 
-test.each(['26.15.1', '26.9.9', '25.99.0', '8.17.0'])(
+test.each(['26.15.1', '26.14.99', '26.9.9', '25.99.0', '8.17.0'])(
   'bin/proconsul refuses Node.js %s if it needs 26.15.2',
   (version) => expect(startOn(`v${version}`)).rejects.toMatchObject(refusal(`fake/node is ${version}`)),
 )
@@ -201,13 +201,15 @@ test('the archive for macOS runs on its own Node.js', async () => {
 test.each(['bin/windows.mjs', 'scripts/set-up.mjs'])('%s refuses an older Node.js', async (file) => {
   const { node } = process.versions
   const nextPatch = node.replace(/\d+$/, (patch) => String(Number(patch) + 1))
+  const nextMajor = `${Number.parseInt(node, 10) + 1}.0.0`
   const start = (minimum: string): Promise<unknown> => {
     const root = launcherFor('', minimum)
     cpSync(join(program, '../..', file), join(root, file))
     return run(process.execPath, [join(root, file)])
   }
   await start(node)
-  await expect(start(nextPatch)).rejects.toMatchObject(refusal(` is ${node}`))
+  for (const minimum of [nextPatch, nextMajor])
+    await expect(start(minimum)).rejects.toMatchObject(refusal(` is ${node}`))
 })
 
 test('startAgent refuses an older Node.js', async () => {
