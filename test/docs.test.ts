@@ -64,12 +64,19 @@ test('the pages that the sources name exist', () => {
 /** Agents of the last release run beside this one, and their messages and units send the reader here. */
 const printedByLastRelease: Readonly<Record<string, readonly string[]>> = {
   'README.md': [],
+  'conditions.md': [],
+  'configuration.md': [],
   'containers.md': ['Replace another image'],
   'datacenters.md': ['Rename a datacenter'],
+  'draining.md': [],
+  'errors.md': [],
   'mesh/transparent.md': [],
-  'recovery.md': ['Two clusters', 'Damaged files', 'Diverged servers'],
+  'monitoring.md': [],
+  'namespaces.md': [],
+  'recovery.md': ['Two clusters', 'Damaged files', 'Diverged servers', 'Replace a whole cluster'],
   'reference/moving-from-consul.md': ['Move a federation'],
   'reference/recovery.md': ['Which cluster a client agent uses'],
+  'secured-cluster.md': [],
 }
 
 test.each(Object.entries(printedByLastRelease))(
