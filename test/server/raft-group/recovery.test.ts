@@ -132,6 +132,7 @@ describe('the end of a recovery', () => {
 
   /** A server that says of itself what the test wants. */
   class ARecoveringServer {
+    readonly changeBegun = Promise.withResolvers<void>()
     readonly change = Promise.withResolvers<void>()
     readonly finished = Promise.withResolvers<void>()
     barriers = 0
@@ -146,7 +147,10 @@ describe('the end of a recovery', () => {
           this.#listener = () => listener(this.#status as RaftStatus)
           return this.finished.resolve
         },
-        changeConfiguration: () => this.change.promise,
+        changeConfiguration: () => {
+          this.changeBegun.resolve()
+          return this.change.promise
+        },
         readBarrier: async () => {
           this.barriers++
         },
@@ -165,6 +169,7 @@ describe('the end of a recovery', () => {
   test('comes though the leader was lost while it wrote the group down, and replaced at once', async () => {
     await writePeersFile(dataDir, recovered.servers)
     const lost = new ARecoveringServer({ role: 'leader', ready: true, leader: 'a' })
+    await lost.changeBegun.promise
     lost.become({ role: 'follower', leader: 'b', configuration: group() })
     lost.change.reject(new Error('another server leads'))
     await lost.finished.promise
