@@ -179,6 +179,7 @@ describe('the end of a recovery', () => {
   test('comes for a follower when its log has the group: it may have to write that itself', async () => {
     await writePeersFile(dataDir, recovered.servers)
     const follower = new ARecoveringServer({ role: 'follower', leader: 'b' })
+    await new Promise(setImmediate)
     expect(follower.barriers).toBe(0)
     follower.become({ configuration: group() })
     await follower.finished.promise
