@@ -99,7 +99,10 @@ function checkLibraries(program: string, file: Buffer, platform: Platform): void
   )
 }
 
-/** Some installations have no licence text, so this folder has a copy for the supported major version. */
+/**
+ * Some installations have no licence text, so this folder has a copy for the supported major version.
+ * It omits the section on npm, which no package contains.
+ */
 export function licenceOfInstallation(program: string, version: string): string {
   // On Windows, the program is at the top of its installation; elsewhere it is in bin/.
   const installed = join(dirname(program), program.endsWith('.exe') ? '.' : '..', 'LICENSE')
